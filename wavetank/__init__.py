@@ -375,7 +375,7 @@ if TYPE_CHECKING:
     from wavetank.programs.operators.mocks import MockRequest as MockRequest
     from wavetank.programs.operators.mocks import MockCommand as MockCommand
     from wavetank.programs.serve.cluster import Cluster as Cluster
-    from wavetank.checks.runner import check as check
+    from wavetank.checks.entry_point import check as check
     from wavetank.checks.runner import CheckResult as CheckResult
     from wavetank.checks.placement import place as place
     from wavetank.checks.placing.questions import Question as Question

@@ -16,9 +16,9 @@ from tempfile import TemporaryDirectory
 from threading import Lock
 from typing import Any, Self
 
-from wavetank.core.support.processes import Process
 from wavetank.model.api.kind_table import KINDS
 from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.cluster.proxy import FaultInjectingProxy
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,

@@ -9,8 +9,8 @@ from typing import Any
 from benchmarks.real_defects.cluster import POD_SPEC, Cluster, name_of, pause, stays, wait_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.kubernetes.programs import command_for
-from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV
-from wavetank.programs.operators.process.process_group import ProcessGroup
+from wavetank.programs.processes.go_clock import GO_RUNTIME_ENV
+from wavetank.programs.processes.process_group import ProcessGroup
 
 WEB = {"app": "web"}
 SELECTOR = {"selector": {"matchLabels": WEB}}

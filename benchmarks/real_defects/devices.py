@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from benchmarks.real_defects.cluster import POD_SPEC, Cluster, name_of, pause, stays, wait_for
-from wavetank.core.support.processes import Process
+from wavetank.programs.processes.launcher import Process
 
 CLAIM = "ResourceClaim"
 

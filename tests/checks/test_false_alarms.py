@@ -15,9 +15,9 @@ from tests.checks.small_inputs import (
     severity,
     workload,
 )
+from wavetank.checks.entry_point import check
 from wavetank.checks.findings import Severity
 from wavetank.checks.placement import place
-from wavetank.checks.runner import check
 from wavetank.cli import main
 from wavetank.manifests.dump import read_dump
 from wavetank.model.scheduler.snapshot import pod_requests

@@ -8,10 +8,10 @@ from tests.checks import small_inputs as small
 from tests.checks.test_upgrades import CHART, HOOK, READS, settings
 from tests.checks.test_upgrades import findings as upgrade_findings
 from tests.checks.upgrade_inputs import job, node, obj, service, template, workload, write
+from wavetank.checks.entry_point import check
 from wavetank.checks.findings import Severity
 from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.fixes.verification import FixEffect, try_fix
-from wavetank.checks.runner import check
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.cli import main
 from wavetank.manifests import read_manifests

@@ -13,7 +13,8 @@ from tests.checks.small_inputs import (
     service,
     workload,
 )
-from wavetank.checks.runner import check, run_static_checks
+from wavetank.checks.entry_point import check
+from wavetank.checks.runner import run_static_checks
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.placeholders import generate_storage_classes
 from wavetank.manifests.located_yaml import SourceLocation

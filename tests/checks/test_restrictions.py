@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from wavetank.checks.entry_point import check
 from wavetank.checks.hunt_options import HuntOptions
-from wavetank.checks.runner import check
 from wavetank.compat.faults import parse_faults
 from wavetank.core.variants.restrictions import Restrictions
 

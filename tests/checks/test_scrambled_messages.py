@@ -6,8 +6,8 @@ import pytest
 
 from tests.checks.upgrade_inputs import obj, service, template, workload, write
 from tests.checks.whatif import dumps
+from wavetank.checks.entry_point import check
 from wavetank.checks.locations import object_index
-from wavetank.checks.runner import check
 from wavetank.invariants.statements import MessageWithFacts
 from wavetank.model.apiserver.admission import attributes
 from wavetank.model.apiserver.errors import forbidden

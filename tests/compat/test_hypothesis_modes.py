@@ -12,9 +12,9 @@ from wavetank.compat.action_bytes import STEP_BYTES, ActionTable
 from wavetank.compat.hypothesis_modes import binary_test, run_binary, run_bytes
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.runs.run import Run
+from wavetank.core.support.hypothesis_backend import register
 from wavetank.invariants.checker import Checker
 from wavetank.model.raft.group.rules import TimeOut
-from wavetank.plugin.hypothesis_backend import register
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful.any_model import run_machine
 

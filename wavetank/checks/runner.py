@@ -11,7 +11,7 @@ Unless the budget has a time limit, no result depends on the clock.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator
 from math import inf
 
 from attrs import define, evolve, field, frozen
@@ -56,7 +56,6 @@ from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 from wavetank.manifests import Manifests
@@ -77,7 +76,6 @@ from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     representative_pod,
 )
-from wavetank.manifests.repository import Renderer
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.hunts.budget import Budget as HuntBudget
@@ -247,50 +245,6 @@ class CheckOptions:
         """Return the result of checking nothing. With a reason, it is undecided."""
         no_hunt = HuntResult(MANIFESTS_MODEL, self.seed, self.limit, None, 0, 0, 0.0, ())
         return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
-
-
-def check(
-    paths: Sequence[str],
-    *,
-    budget: str | HuntBudget | None = None,
-    seed: int = 0,
-    conditions: HuntOptions = DEFAULT_HUNT_OPTIONS,
-    on_progress: Callable[[HuntProgress], None] = lambda progress: None,
-    jobs: int = 1,
-    all_traces: bool = True,
-    upgrade_from: Sequence[str] = (),
-    apply_with: str = "auto",
-    verify_notes: bool = False,
-    renderer: Renderer | None = None,
-    keep_going: bool = False,
-    base: str | None = None,
-) -> CheckResult:
-    """Read the manifests, check them, simulate routine operations, and hunt.
-
-    - ``budget``: steps limit the hunt, and seconds limit everything. None is a number of steps.
-    - ``jobs``: the number of processes, which changes no result.
-    - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
-    - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
-    - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
-    - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
-    - ``renderer``: holds the options for reading a repository.
-    - ``keep_going``: list invalid documents in the result and check the rest, instead of raising.
-    - ``base``: a Git ref. Only the change since the merge base is judged, with ``keep_going``.
-
-    An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
-    """
-    from wavetank.checks.environments import check_environments
-
-    options = CheckOptions(
-        tuple(paths), budget, seed, conditions, on_progress, jobs, all_traces, verify_notes
-    )
-    if base is not None:
-        from wavetank.checks.comparison.runner import check_change
-
-        if upgrade_from:
-            raise BadInput("--base and --from both give the old version; use one of them")
-        return check_change(options, renderer or Renderer(), base, apply_with)
-    return check_environments(options, renderer or Renderer(), upgrade_from, apply_with, keep_going)
 
 
 def check_manifests(

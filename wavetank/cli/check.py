@@ -19,6 +19,7 @@ from wavetank.checks.acceptance import (
     describe_unknown_ids,
 )
 from wavetank.checks.config_file import CONFIG_FILE_NAME, find_config, read_config
+from wavetank.checks.entry_point import check
 from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import FAIL_ON_LEVELS, ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
@@ -31,7 +32,7 @@ from wavetank.checks.linters import (
 )
 from wavetank.checks.locations import object_index
 from wavetank.checks.markdown import format_markdown
-from wavetank.checks.runner import CheckResult, check
+from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import encode_scope
 from wavetank.checks.upgrade.plan import APPLY_TOOLS
 from wavetank.cli.check_report import (

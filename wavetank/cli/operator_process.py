@@ -193,7 +193,7 @@ def _parse_old_operator_command(options: argparse.Namespace) -> list[str]:
 
 def _check_network_isolation() -> bool:
     """Return whether each run gets its own network, and warn if not."""
-    from wavetank.programs.operators.process.isolation import prepare_isolation
+    from wavetank.programs.processes.isolation import prepare_isolation
 
     if why := prepare_isolation():
         warn(f"the operator can reach the network, and runs are sequential: {why}")

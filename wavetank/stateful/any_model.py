@@ -17,12 +17,12 @@ from hypothesis.stateful import run_state_machine_as_test
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.deprecation import warn_deprecated
+from wavetank.core.support.hypothesis_backend import register
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Model, Row
 from wavetank.model.keyword_aliases import keyword_aliases
-from wavetank.plugin.hypothesis_backend import register
 from wavetank.search.walks.corpus import corpus_sequences, read_corpus
 from wavetank.search.walks.pool import RunPool
 from wavetank.stateful.base import ModelMachine

@@ -13,15 +13,15 @@ from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.processes import Process
 from wavetank.core.support.temporary_files import write_temporary
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.programs.processes.launcher import Process
 
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT)}
 
 KILLED_PARENT = """
 import os, signal
-from wavetank.core.support.processes import Process
+from wavetank.programs.processes.launcher import Process
 from wavetank.core.support.watchdog import watched_folder
 with watched_folder("wavetank-test-") as folder:
     with Process("sleep", ["sleep", "600"], folder / "log", stdout=None):

@@ -11,7 +11,7 @@ from tests.checks.test_partial_input import (
 )
 from tests.manifests.repository.layouts import OWN_SOURCE, URL, gitops_object, read, write
 from tests.manifests.repository.test_surroundings import ON_NAS, as_files, verdicts
-from wavetank.checks.runner import check
+from wavetank.checks.entry_point import check
 
 ROLE, BINDING = MAY_CREATE
 SERVER = workload(container(ports=[{"containerPort": 80}]))

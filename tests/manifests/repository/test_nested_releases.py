@@ -7,11 +7,11 @@ from tests.manifests.repository.layouts import read, replicas, write
 from tests.manifests.repository.test_evidence import reported_ids
 from tests.manifests.repository.test_surroundings import as_files
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.entry_point import check
 from wavetank.checks.environments import prepare_manifests
 from wavetank.checks.fixes.proposals import FIX_PROPOSERS, FixContext
 from wavetank.checks.grading import grade_finding
 from wavetank.checks.rules.claims import check_claims
-from wavetank.checks.runner import check
 from wavetank.manifests.inventory.addresses import addresses_in_command
 from wavetank.manifests.inventory.workloads import top_level_workloads
 

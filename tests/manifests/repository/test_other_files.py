@@ -10,8 +10,8 @@ from tests.checks.test_partial_input import SECRET, container_with_secret_env
 from tests.manifests.repository.layouts import BASE, URL, gitops_object, read, unread, write
 from tests.manifests.repository.test_grading import only_finding
 from tests.manifests.repository.test_surroundings import as_files
+from wavetank.checks.entry_point import check
 from wavetank.checks.environments import prepare_manifests
-from wavetank.checks.runner import check
 from wavetank.manifests.repository.capabilities import without_removed_apis
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: "

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import require_control_plane
 from tests.paths import ROOT
+from tests.real_programs import require_control_plane
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace

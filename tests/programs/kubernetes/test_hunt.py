@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from tests.core.support.real_programs import require_control_plane, slow
+from tests.real_programs import require_control_plane, slow
 from wavetank.cli import main
 
 pytest.importorskip("h11", reason="pip install h11")

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import require_control_plane
 from tests.paths import ROOT
+from tests.real_programs import require_control_plane
 
 pytest.importorskip("h11", reason="pip install h11")
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import slow
 from tests.programs.operators.support import story_lines
+from tests.real_programs import slow
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.serve.cluster import load_cluster_config

@@ -26,7 +26,7 @@ from wavetank.model.assembled.served_cluster import complete_cluster_config
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.simulation import OperatorSimulation
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest
 

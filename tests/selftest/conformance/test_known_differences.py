@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.core.support.real_programs import slow
+from tests.real_programs import slow
 from tests.selftest.conformance import known_differences
 from tests.selftest.conformance.known_differences import (
     CAUSES,

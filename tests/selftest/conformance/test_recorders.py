@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import require_control_plane, slow
 from tests.paths import ROOT
+from tests.real_programs import require_control_plane, slow
 from tests.selftest.conformance.known_differences import RECORDED
 from wavetank.cli import main
 from wavetank.selftest.conformance.json_lines import read_json_lines

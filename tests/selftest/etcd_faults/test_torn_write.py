@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.core.support.real_programs import slow
+from tests.real_programs import slow
 from wavetank.cli import main
 from wavetank.cli.live_torn_write import torn_write_verdict
 from wavetank.programs.etcd.server import find_binary

@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest
 
 

@@ -7,7 +7,7 @@ import socket
 from collections.abc import Callable
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest
 
 SERVER_ADDRESS, HERE = ("127.0.0.1", 6443), ("127.0.0.1", 40000)

@@ -33,9 +33,9 @@ from wavetank.programs.kubernetes.programs import (
 )
 from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.volumes import convert_for_attach_detach, describe_in_tree_storage
-from wavetank.programs.operators.process.listener import HttpListener
-from wavetank.programs.operators.process.process_group import ProcessGroup
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.listener import HttpListener
+from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 
 PendingRequest = tuple[ServerConnection, IncomingRequest]

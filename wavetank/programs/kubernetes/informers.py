@@ -32,7 +32,7 @@ from wavetank.model.program import start_program
 from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import ATTACH_DETACH, NODE_LIFECYCLE
 from wavetank.programs.kubernetes.volumes import convert_for_attach_detach
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import (
     IncomingRequest,
     WatchStream,

@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from wavetank.core.support.errors import BadInput, short_repr
-from wavetank.core.support.processes import Process, run_program
 from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.kubernetes.releases import OLDEST_MINOR, KubernetesRelease, find_release
+from wavetank.programs.processes.launcher import Process, run_program
 
 INSTALLERS = ("micromamba", "mamba", "conda")
 CONDA_PACKAGE = "kubernetes-server"

@@ -20,11 +20,8 @@ from wavetank.programs.kubernetes.scheduler_file import (
     scheduler_config_json,
     without_volume_plugins,
 )
-from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV as GO_RUNTIME_ENV
-from wavetank.programs.operators.process.process_group import (
-    KUBECONFIG_PLACEHOLDER,
-    kubeconfig_path,
-)
+from wavetank.programs.processes.go_clock import GO_RUNTIME_ENV as GO_RUNTIME_ENV
+from wavetank.programs.processes.process_group import KUBECONFIG_PLACEHOLDER, kubeconfig_path
 
 SCHEDULER = "scheduler"
 AUTOSCALER = "horizontal-pod-autoscaler"

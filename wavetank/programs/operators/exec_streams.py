@@ -22,7 +22,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
 
 EXEC_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/exec")

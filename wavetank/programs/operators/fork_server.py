@@ -18,16 +18,15 @@ from shutil import rmtree
 from time import sleep
 from typing import Any
 
-import wavetank
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
-from wavetank.programs.operators.process.process_group import pids_if_all_asleep
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import PodSettings
 from wavetank.programs.operators.sandbox.channel import PipeChannel
 from wavetank.programs.operators.sandbox.libraries import ImportBatch
 from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.programs.processes.process_group import pids_if_all_asleep
 from wavetank.programs.serve.cluster import build_kubeconfig
 
 UNRESPONSIVE_AFTER_S = 300
@@ -87,7 +86,7 @@ class ForkServer:
                 "-P",  # the working directory may contain an operator.py
                 "-c",
                 _BOOTSTRAP_SCRIPT,
-                str(Path(wavetank.__file__).parents[1]),
+                str(Path(__file__).parents[3]),
                 *map(str, theirs),
             ],
             env={

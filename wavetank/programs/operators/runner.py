@@ -26,8 +26,8 @@ from wavetank.programs.operators.mock_calls import with_absolute_url
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import pod_settings
 from wavetank.programs.operators.simulation import OperatorSimulation
-from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest
 from wavetank.programs.serve.wire import BadRequestError

@@ -25,10 +25,10 @@ from wavetank.programs.operators.exec_streams import open_exec_stream
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.records import MIN_HEARTBEAT_INTERVAL_S
 from wavetank.programs.operators.timer_queue import TimerQueue
-from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.upgrades import describe_restarts
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.operators.volume_expansion import expand_volume, resized_claim_keys
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import (
     CONTROLLER_CATEGORY,
     WATCH_CATEGORY,

@@ -16,7 +16,7 @@ from math import inf
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from wavetank.core.support.processes import Process
+from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubernetes.record.real_server import SCHEDULER_CONFIG
 
 TimedCoroutine: TypeAlias = Generator[float, None, Any]

@@ -17,8 +17,8 @@ import grpc
 from aetcd.rpc import rpc_pb2 as pb
 from aetcd.rpc import rpc_pb2_grpc as stubs
 
-from wavetank.core.support.processes import free_ports
 from wavetank.programs.etcd.server import etcd_command, local_url
+from wavetank.programs.processes.launcher import free_ports
 from wavetank.selftest.etcd_faults.maintenance import fetch_status
 from wavetank.selftest.etcd_faults.members import Member
 from wavetank.selftest.etcd_faults.proxy import NetworkProxy

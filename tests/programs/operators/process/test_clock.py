@@ -14,14 +14,14 @@ from types import SimpleNamespace
 import pytest
 
 from tests.clock import HANG_SECONDS, eventually
-from tests.core.support.real_programs import require_program
+from tests.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from wavetank.programs.operators.process import clock
-from wavetank.programs.operators.process.listener import HttpListener
-from wavetank.programs.operators.process.process_group import ProcessGroup
+from wavetank.programs.processes import go_clock as clock
+from wavetank.programs.processes.listener import HttpListener
+from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.handler import ServerResponse
 
 URL = "http://127.0.0.1:1"

@@ -11,14 +11,12 @@ pytest.importorskip("trustme", reason="pip install trustme")
 
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.processes import free_ports
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.manager import manager_in_config, operator_user
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.programs.operators.plan import OperatorPlan
-from wavetank.programs.operators.process import isolation
 from wavetank.programs.operators.process.container import (
     ManagerContainer,
     arguments_after_command,
@@ -30,6 +28,8 @@ from wavetank.programs.operators.process.webhook_routes import (
     operator_ports_by_service,
     operator_webhook_names,
 )
+from wavetank.programs.processes import isolation
+from wavetank.programs.processes.launcher import free_ports
 from wavetank.programs.serve.controller_selection import with_controllers
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, InjectedFault
 from wavetank.programs.serve.session import Session

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.processes import is_listening
-from wavetank.programs.operators.process import isolation
-from wavetank.programs.operators.process.isolation import LinuxNamespaces, prepare_isolation
+from wavetank.programs.processes import isolation
+from wavetank.programs.processes.isolation import LinuxNamespaces, prepare_isolation
+from wavetank.programs.processes.launcher import is_listening
 
 pytestmark = pytest.mark.skipif(
     bool(isolation.isolation_unavailable_reason()), reason="the system allows no namespaces"

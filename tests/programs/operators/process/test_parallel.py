@@ -14,7 +14,7 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from tests.programs.operators.process.test_clock import eventually
 from tests.programs.operators.process.test_process_hunt import BARE, MANIFESTS, PRELUDE
-from wavetank.programs.operators.process import isolation
+from wavetank.programs.processes import isolation
 
 pytestmark = [
     pytest.mark.slow,

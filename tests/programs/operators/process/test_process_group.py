@@ -15,8 +15,8 @@ from tests.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from wavetank.programs.operators.process import process_group
-from wavetank.programs.operators.process.process_group import ProcessGroup
+from wavetank.programs.processes import process_group
+from wavetank.programs.processes.process_group import ProcessGroup
 
 URL = "http://127.0.0.1:1"
 
@@ -85,7 +85,7 @@ def test_no_process_outlives_the_hunt(tmp_path, number, code):
 
 FORKED = """
 import os, pathlib, sys
-from wavetank.programs.operators.process.process_group import ProcessGroup
+from wavetank.programs.processes.process_group import ProcessGroup
 home = pathlib.Path(sys.argv[1])
 def start(name):
     group = ProcessGroup(name, ["sleep", "600"], home, "http://127.0.0.1:1")

@@ -15,14 +15,14 @@ pytest.importorskip("h11", reason="pip install h11")
 from tests.clock import eventually
 from tests.programs.operators.process.test_clock import URL
 from tests.programs.operators.process.test_process_hunt import KILL, hunt_for, run_creation_scenario
-from wavetank.programs.operators.process import process_group
-from wavetank.programs.operators.process.process_group import GroupThreadActivity, ProcessGroup
 from wavetank.programs.operators.process.stopwatch import (
     CutShortError,
     Stopwatch,
     WaitMeasurement,
 )
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks
+from wavetank.programs.processes import process_group
+from wavetank.programs.processes.process_group import GroupThreadActivity, ProcessGroup
 
 
 class FakeProcess:

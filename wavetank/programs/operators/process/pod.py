@@ -29,9 +29,6 @@ from wavetank.programs.operators.process.container import (
     expand_variables,
     flag_name,
 )
-from wavetank.programs.operators.process.isolation import LinuxNamespaces
-from wavetank.programs.operators.process.listener import HttpListener
-from wavetank.programs.operators.process.process_group import ProcessGroup, kubeconfig_path
 from wavetank.programs.operators.process.proxy import attach_proxy
 from wavetank.programs.operators.process.volume_files import (
     replace_files_atomically,
@@ -42,6 +39,9 @@ from wavetank.programs.operators.process.webhook_routes import (
     operator_webhook_names,
 )
 from wavetank.programs.operators.simulation import OperatorSimulation
+from wavetank.programs.processes.isolation import LinuxNamespaces
+from wavetank.programs.processes.listener import HttpListener
+from wavetank.programs.processes.process_group import ProcessGroup, kubeconfig_path
 from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.programs.serve.faults import OTHER_CLIENT
 from wavetank.programs.serve.server import HOST

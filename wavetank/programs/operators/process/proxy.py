@@ -15,9 +15,9 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.mock_calls import with_absolute_url
 from wavetank.programs.operators.mocks import HTTP, has_mocks
-from wavetank.programs.operators.process.listener import HttpListener
 from wavetank.programs.operators.simulation import OperatorSimulation
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.listener import HttpListener
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
 from wavetank.programs.serve.wire import BadRequestError
 

@@ -17,7 +17,6 @@ from weakref import WeakKeyDictionary
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.process.pod import OperatorPod
-from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.process.simulated_time import (
     SimulatedTimeSimulation,
     is_leader_election_request,
@@ -28,8 +27,9 @@ from wavetank.programs.operators.process.simulation import (
     with_json_body,
 )
 from wavetank.programs.operators.request_text import describe_target, describe_write
-from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.fault_schedule import FAILOVER, FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 

@@ -13,11 +13,11 @@ from wavetank.core.support.platforms import require_posix
 from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.process.certificates import can_issue_certificates
-from wavetank.programs.operators.process.clock import UncontrollableError, resolve_go_binary
 from wavetank.programs.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
 from wavetank.programs.operators.process.simulation import ProcessSimulation, WaitTimeouts
 from wavetank.programs.operators.request_text import describe_failed_attempts
 from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.processes.go_clock import UncontrollableError, resolve_go_binary
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 
 _TLS_ERROR_PATTERN = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")

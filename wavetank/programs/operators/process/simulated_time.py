@@ -27,7 +27,6 @@ from wavetank.programs.operators.process.certificate_expiry import (
     RENEWAL_GRACE_S,
     CertificateExpiryTracker,
 )
-from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV, UncontrollableError
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.simulation import (
     HOT_LOOP_WRITES,
@@ -39,7 +38,8 @@ from wavetank.programs.operators.simulation import (
     IDLE_HEARTBEAT_S,
     OPERATION_INTERVAL_S,
 )
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.go_clock import GO_RUNTIME_ENV, UncontrollableError
 from wavetank.programs.serve.handler import IncomingRequest
 
 RECOVERY_TIMEOUT_S = 3600

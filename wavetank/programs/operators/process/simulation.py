@@ -27,7 +27,6 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.lifecycle import RESTART_OPERATION, WAIT_METHOD, format_duration
 from wavetank.programs.operators.process.pod import OperatorPod
-from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.process.stopwatch import (
     CutShortError as CutShortError,
 )
@@ -41,8 +40,9 @@ from wavetank.programs.operators.simulation import (
     QUIET_PERIOD_S,
     OperatorSimulation,
 )
-from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.processes.connection import ServerConnection
+from wavetank.programs.processes.process_group import ProcessGroup
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, FaultSchedule, InjectedFault
 from wavetank.programs.serve.faults import OTHER_CLIENT, request_pattern
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from wavetank.programs.operators.process.process_group import GroupThreadActivity, ProcessGroup
+from wavetank.programs.processes.process_group import GroupThreadActivity, ProcessGroup
 
 MAX_STALL_S = 300.0
 """Seconds of waiting for a process that neither runs nor sleeps, after which a run is undecided."""

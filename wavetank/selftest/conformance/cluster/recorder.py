@@ -12,7 +12,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.processes import Process
+from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.cluster import replay
 from wavetank.selftest.conformance.cluster.proxy import FaultInjectingProxy, run_proxy
 from wavetank.selftest.conformance.cluster.replay import CONTROLLER_MANAGER_FLAGS

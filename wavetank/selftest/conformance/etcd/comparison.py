@@ -13,7 +13,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.processes import free_ports
 from wavetank.core.traces.codec import to_json_data
 from wavetank.model.etcd.auth_requests import (
     Authenticate,
@@ -34,6 +33,7 @@ from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 from wavetank.programs.etcd.client import EtcdClient
 from wavetank.programs.etcd.server import RealEtcd
+from wavetank.programs.processes.launcher import free_ports
 from wavetank.selftest.conformance.etcd.model_cluster import SPARE_MEMBER_COUNT, ModelCluster
 from wavetank.selftest.conformance.etcd.real_cluster import UNKNOWN_TOKEN, RealCluster
 from wavetank.selftest.conformance.etcd.recording import (

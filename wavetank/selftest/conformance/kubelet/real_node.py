@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.processes import Process, run_program
+from wavetank.programs.processes.launcher import Process, run_program
 from wavetank.selftest.conformance.kubelet.fake_runtime import FakeRuntime
 from wavetank.selftest.conformance.kubelet.scenarios import CPU, DISK, MEMORY, behaviours_by_image
 

@@ -22,7 +22,7 @@ from threading import Thread
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.processes import Process
+from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubelet.cri import read_service_descriptors, serve_cri
 from wavetank.selftest.conformance.kubelet.real_node import (
     SANDBOX_SCRIPT,

@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.processes import free_ports
+from wavetank.programs.processes.launcher import free_ports
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,
     collect_scheduler_scores,

@@ -14,9 +14,9 @@ from random import Random
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.processes import Process
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     SCHEDULER_CONFIG,
     TIMEOUT_SECONDS,

@@ -13,8 +13,8 @@ from http.client import HTTPConnection, RemoteDisconnected
 from random import Random
 from typing import Any
 
-from wavetank.core.support.processes import run_program
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, FEATURE_GATES
+from wavetank.programs.processes.launcher import run_program
 from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
 from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
 from wavetank.selftest.conformance.validation.mutations import (

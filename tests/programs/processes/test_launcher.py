@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.processes import Process, free_ports, is_listening, run_program
 from wavetank.programs.etcd.server import find_binary, run_etcd
+from wavetank.programs.processes.launcher import Process, free_ports, is_listening, run_program
 
 SLEEP = ["sleep", "600"]
 
@@ -102,7 +102,7 @@ def test_an_interrupt_during_the_start_leaves_nothing(tmp_path: Path, monkeypatc
 def test_programs_are_killed_when_the_interpreter_exits(tmp_path: Path) -> None:
     """The program inherits the pipe, so the output ends only when the program is gone."""
     code = (
-        "import sys, pathlib; from wavetank.core.support.processes import Process; "
+        "import sys, pathlib; from wavetank.programs.processes.launcher import Process; "
         f"Process('sleeper', {SLEEP}, pathlib.Path(sys.argv[1]), stdout=None).start()"
     )
     command = [sys.executable, "-c", code, str(tmp_path / "log")]

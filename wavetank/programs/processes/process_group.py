@@ -14,13 +14,13 @@ from typing import Any, NamedTuple
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import defer_interrupts
-from wavetank.core.support.processes import Process, run_program
 from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
-from wavetank.programs.operators.process.clock import (
+from wavetank.programs.processes.go_clock import (
     RealTimeClock,
     UncontrollableError,
     start_with_controlled_clock,
 )
+from wavetank.programs.processes.launcher import Process, run_program
 from wavetank.programs.serve.cluster import build_kubeconfig
 
 KUBECONFIG_PLACEHOLDER = "{kubeconfig}"

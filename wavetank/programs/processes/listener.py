@@ -8,7 +8,7 @@ import ssl
 from collections.abc import Callable
 from contextlib import suppress
 
-from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST

@@ -1,0 +1,58 @@
+"""``wavetank.check``: checks every environment of the manifests, or only a change to them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from wavetank.checks.environments import check_environments
+from wavetank.checks.hunt_options import (
+    DEFAULT_HUNT_OPTIONS,
+    HuntOptions,
+)
+from wavetank.checks.runner import CheckOptions, CheckResult
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.repository import Renderer
+from wavetank.search.hunts.budget import Budget as HuntBudget
+from wavetank.search.hunts.hunt import HuntProgress
+
+
+def check(
+    paths: Sequence[str],
+    *,
+    budget: str | HuntBudget | None = None,
+    seed: int = 0,
+    conditions: HuntOptions = DEFAULT_HUNT_OPTIONS,
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+    jobs: int = 1,
+    all_traces: bool = True,
+    upgrade_from: Sequence[str] = (),
+    apply_with: str = "auto",
+    verify_notes: bool = False,
+    renderer: Renderer | None = None,
+    keep_going: bool = False,
+    base: str | None = None,
+) -> CheckResult:
+    """Read the manifests, check them, simulate routine operations, and hunt.
+
+    - ``budget``: steps limit the hunt, and seconds limit everything. None is a number of steps.
+    - ``jobs``: the number of processes, which changes no result.
+    - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
+    - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
+    - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
+    - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
+    - ``renderer``: holds the options for reading a repository.
+    - ``keep_going``: list invalid documents in the result and check the rest, instead of raising.
+    - ``base``: a Git ref. Only the change since the merge base is judged, with ``keep_going``.
+
+    An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
+    """
+    options = CheckOptions(
+        tuple(paths), budget, seed, conditions, on_progress, jobs, all_traces, verify_notes
+    )
+    if base is not None:
+        from wavetank.checks.comparison.runner import check_change
+
+        if upgrade_from:
+            raise BadInput("--base and --from both give the old version; use one of them")
+        return check_change(options, renderer or Renderer(), base, apply_with)
+    return check_environments(options, renderer or Renderer(), upgrade_from, apply_with, keep_going)
