@@ -92,7 +92,7 @@ def check_environments(
     apply_with: str,
     keep_going: bool,
 ) -> CheckResult:
-    """Read and check the input, as ``runner.check`` describes. Raises ``BadInput``."""
+    """Read and check the input, as ``entry_point.check`` describes. Raises ``BadInput``."""
     with time_limit(options.limit.seconds) as reading:
         repository = read_repository(options.paths, renderer, only_given=bool(upgrade_from))
         repository.require_manifests(options.paths)
