@@ -18,3 +18,5 @@ from wavetank.search.generation.strategies import (
 )
 
 __all__ = ["api_servers", "clusters", "nodes", "pods", "policies", "storage", "workloads"]
+
+__path__: list[str] = []  # so that its former submodule, an alias now, can be imported

@@ -44,14 +44,14 @@ def test_traces_of_both_formats_survive_the_move_of_a_model_module(tmp_path):
     for path in tmp_path.rglob("*.py"):
         if OLD in (text := path.read_text()):
             path.write_text(text.replace(OLD, NEW))
-    with (tmp_path / "wavetank" / "compat" / "aliases.txt").open("a") as table:
-        table.write(f"{OLD} {NEW}\n")
+    table = tmp_path / "wavetank" / "compat" / "aliases.txt"
+    table.write_text(table.read_text().replace(f"{OLD}:", f"{NEW}:") + f"{OLD} {NEW}\n")
     traces = [str(next(base.glob("traces/kube-G3-*"))) for base in (SECOND, ROOT)]
     command = [sys.executable, "-c", REPLAY, *traces]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     programs, outcomes = json.loads(done.stdout)
-    assert programs == [f"{NEW}:bind"]
+    assert programs == [f"{NEW}:run_binding_cycle"]
     assert outcomes == [["same", None]] * 2
 
 

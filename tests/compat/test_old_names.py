@@ -84,7 +84,8 @@ def test_every_name_resolves_except_those_listed_as_removed(run):
             "wavetank.core.registration.add_rule",
         ),
         (
-            "from wavetank import FrozenMap, View; View(('X',), (FrozenMap(),)).by_key('X', 'a')",
+            "from wavetank.model.client import view as v; "
+            "v.View(('X',), (v.EMPTY_CACHE,)).by_key('X', 'a')",
             "View.by_key",
             "View.get(kind, key)",
         ),

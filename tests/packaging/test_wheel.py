@@ -101,9 +101,12 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     alone = ("-p", "no:cacheprovider", "-p", "no:hypothesispytest")  # that one loads Hypothesis
     done = installed_python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
-    plugin = ["wavetank.search.hunts", "wavetank.plugin", "wavetank.plugin.plugin"]
-    plugin.append("wavetank.plugin.trace_files")
-    ours = ["wavetank", "wavetank.compat", "wavetank.compat.imports", *plugin, "wavetank.version"]
+    modules = (
+        *("compat", "compat.imports", "compat.members"),
+        *("core", "core.support", "core.support.deprecation"),
+        *("plugin", "plugin.plugin", "plugin.trace_files", "search", "search.hunts", "version"),
+    )
+    ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]
     assert f"OURS: {ours}" in done.stdout, done.stdout
 
 

@@ -260,7 +260,7 @@ def test_a_secret_that_a_job_would_create_gets_a_placeholder(client, is_allowed,
 
 @pytest.mark.slow
 def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch):
-    for name in ("JOB_VISIBLE_S", "MAX_JOB_HOLD_S"):
+    for name in ("JOB_TTL_GRACE_S", "MAX_JOB_TTL_DELAY_S"):
         monkeypatch.setattr(f"wavetank.programs.serve.server.{name}", HANG_SECONDS)
     chart = Path(__file__).with_name("charts") / "hooked"
     command = [require_program("helm"), "install", "it", chart, "--wait", "--timeout=5m"]

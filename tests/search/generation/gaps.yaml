@@ -2,15 +2,15 @@
 
 modules:  # what only these read is not listed
   Simulated clients do not pass this admission plugin (GOVERNED in admission/config.py):
-    - apiserver/admission/accounts.py
+    - apiserver/admission/service_account.py
     - apiserver/admission/default_classes.py
     - apiserver/admission/pod_security.py
     - apiserver/admission/pod_security_standards.py
     - apiserver/admission/pod_volumes.py
-    - apiserver/admission/policies.py
+    - apiserver/admission/validating_policy.py
   It calls webhooks, which generated clusters do not have:
-    - apiserver/admission/hooks.py
-    - apiserver/admission/real_hooks.py
+    - apiserver/admission/webhook_requests.py
+    - apiserver/admission/real_webhooks.py
   It runs only in a served cluster:
     - controllers/endpoint_mirroring.py
     - controllers/role_aggregation.py
@@ -19,7 +19,7 @@ modules:  # what only these read is not listed
     - api/network_policy.py
     - services/gateway.py
     - services/ingress.py
-    - services/policy.py
+    - services/network_policy.py
     - services/resolver.py
   Devices are generated only for a real scheduler (generation/devices.py):
     - api/devices.py

@@ -32,7 +32,7 @@ ROOT = Path(wavetank.model.__file__).parent
 COMPONENTS = ("controllers", "scheduler", "kubelet", "machines", "services", "apiserver/admission")
 
 _NOT_ACCESSORS = re.compile(
-    r"validation|rules|defaults|conversion|rows|kind|gates|hints|queries|codec|causes|time"
+    r"validation|rules|defaults|conversion|rows|kind|gates|hints|queries|^codec|causes|time"
 )
 """Matches the modules of ``api/`` through which components do not read objects."""
 

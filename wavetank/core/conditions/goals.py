@@ -15,20 +15,21 @@ MIN_MAX_OUTCOMES = ("first wins", "second wins")
 SIZE_OUTCOMES = ("none", "one", "several")
 
 _MODULES_BY_COMPONENT = {
-    "deployment": "deployment new_replica_set progress scaling",
+    "deployment": "deployment deployment_conditions deployment_scaling new_replica_set",
     "replicaset": "replica_set deletion_ranking",
     "statefulset": "stateful_set",
     "daemonset": "daemon_set",
     "cronjob": "cron_job",
     "hpa": "autoscaling",
-    "garbage-collector": "garbage_collector pod_garbage",
+    "garbage-collector": "garbage_collector pod_gc",
     "namespace": "namespace service_accounts",
-    "endpoints": "endpoints core_endpoints slicing hints",
-    "disruption": "disruption budget",
+    "endpoints": "core_endpoints endpoint_slice_packing endpoint_slices topology_hints",
+    "disruption": "disruption pdb_status",
     "node-lifecycle": "node_lifecycle zones taint_eviction cordon_taint",
-    "volumes": "volumes binding attach_detach volume_protection",
+    "volumes": "attach_detach persistent_volume simple_volume_binder volume_protection",
     "quota": "resource_quota",
-    "controller-utilities": "adoption expectations noticed reader revisions",
+    "controller-utilities": "adoption expectations first_observed read_only_client revisions",
+    "databases": "database_operator",
 }
 _COMPONENT_BY_MODULE = {
     name: title for title, names in _MODULES_BY_COMPONENT.items() for name in names.split()
@@ -60,7 +61,7 @@ def component_of(file: str) -> str:
     match file.removesuffix(".py").split("/"):
         case ["model", "controllers", name, *_]:
             return _COMPONENT_BY_MODULE.get(name, name.replace("_", "-"))
-        case ["model", "apiserver", "admission", "quota" | "usage"]:
+        case ["model", "apiserver", "admission", "quota" | "quota_usage"]:
             return "quota"
         case ["model", name, *_]:
             return name
