@@ -1,4 +1,4 @@
-"""Checked small steps per CPU second in ``kube`` hunts, including set-up and calm phases.
+"""Checked small steps per CPU second in ``kube`` hunts, including set-up and recovery phases.
 
 - *one cluster*: ``wavetank hunt --model kube --plain``, without the start of the process.
 - *many clusters*: each run has a new small cluster, a few disturbances and fair rounds.
@@ -26,7 +26,7 @@ def one_cluster() -> None:
     from wavetank.cli import main as command
 
     with TemporaryDirectory() as folder, chdir(folder):
-        command(["hunt", "--world", "kube", "--plain", "--seed", "1", "--budget", str(HUNT_STEPS)])
+        command(["hunt", "--model", "kube", "--plain", "--seed", "1", "--budget", str(HUNT_STEPS)])
 
 
 def many_clusters() -> None:

@@ -51,7 +51,7 @@ REFINED_MODULES = {
 
 
 def refinement_only(request):
-    """Return the refinement invariants, and those that guide the search and the calm phase."""
+    """Return the refinement invariants, and those that guide the search and recovery."""
     targets = (each for each in request.asked if each.kind in (Kind.SOMETIMES, Kind.EVENTUALLY))
     return (*refinement_invariants(request.model), *targets)
 
@@ -74,7 +74,7 @@ def steps(model, count):
     Execution.take = counting
     for number, run in enumerate(runs_of(model, refinement_only)):
         if number % 8 == 0 and not run.findings:
-            run.settle()  # rollouts and drains finish in the calm phase
+            run.settle()  # rollouts and drains finish in the recovery phase
         if any(is_refinement(finding.invariant) for finding in run.findings):
             print(run.config, *(action.sentence() for action in run.actions), sep="\n")
             sys.exit(f"FAILED: {run.findings[0].evidence}")

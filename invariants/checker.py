@@ -77,7 +77,7 @@ _ALL_CHANGED_MASK = -1
 class Checker(Generic[W]):
     """The invariants of a model, indexed for incremental evaluation.
 
-    ``layer`` is the model, and ``invariants`` are the invariants on its components.
+    ``model`` is the model, and ``invariants`` are the invariants on its components.
     """
 
     model: Model[W]
@@ -231,7 +231,7 @@ class Checker(Generic[W]):
         before: W | None = None,
         had: NamedValues | None = None,
     ) -> CheckerState:
-        """Return the checker state with the coverage targets that hold in ``world`` marked reached.
+        """Return the checker state with the coverage targets that hold in ``state`` marked reached.
 
         ``before`` is the previous state if it has already been checked for coverage, otherwise
         None. ``had`` holds the values of the ghost variables at that check.

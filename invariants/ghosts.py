@@ -36,7 +36,7 @@ class Ghost(Generic[V]):
     """The declaration of a ghost variable.
 
     - ``name``: the name of its function, unique among the ghost variables of one checker.
-    - ``component``: the component of the state that it tracks (see ``model.world.Component``).
+    - ``component``: the component of the state that it tracks (see ``model.interface.Component``).
     - ``doc``: a description of its value.
     - ``start``: ``start(part)`` returns its value in the initial state.
     - ``fold``: ``fold(value, before, seen, after)`` returns its value after the observation

@@ -1,6 +1,6 @@
 """Base classes of all actions (inputs to a model) and observations (its visible outputs).
 
-This module is independent of any model; ``world.py`` defines how they are used.
+This module is independent of any model; ``interface.py`` defines how they are used.
 
 Observations have no effect: nothing in the model happens because something was observed.
 """

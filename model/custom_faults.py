@@ -27,7 +27,7 @@ _INEXHAUSTIBLE_BUDGET = MAX_SCHEDULE_STEPS + 1
 
 
 def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
-    """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``layer``.
+    """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``model``.
 
     The step either returns a ``Transition``, or is a generator that yields actions and is sent the
     resulting states. Actions that are not enabled are skipped; if all are, the fault is disabled.

@@ -320,6 +320,7 @@ STORED_NAMES: Mapping[str, str] = {
     "sync_job_without_finalizers": "sync_untracked",
     "sync_replication_controller": "reconcile_replication",
     "terminate_deleted_pod": "terminate",
+    "unusual_requests": "oddities",
     "update_pdb_status": "write",
     "update_scale": "write_scale",
     "validate_autoscaler": "autoscaler",

@@ -11,7 +11,7 @@ from pathlib import Path
 from wavetank.manifests import adapters
 
 REGISTRIES = {
-    "wavetank.core.models": ("_worlds", "_world_locations", "_rules", "_controllers"),
+    "wavetank.core.models": ("_models", "_model_locations", "_rules", "_controllers"),
     "wavetank.core.extensions": ("_loaded", "_module_names"),
     "wavetank.programs.operators.mocks": ("_mocks",),
     "wavetank.core.defects.bank": ("_user_defects",),

@@ -2,7 +2,7 @@
 
 Times are seconds on a single clock. The earliest expiry counts from the time at which an
 acknowledged grant or keepalive was requested. The latest expiry counts from the last moment at
-which the lease may have been renewed, and counts only *calm* seconds, in which a leader was able to
+which the lease may have been renewed, and counts only *stable* seconds, in which a leader was able to
 expire it.
 
 Source: etcd documentation, "Lease API" and "KV API guarantees".
@@ -23,7 +23,7 @@ class LeaseBounds:
     """The expiry bounds of one lease.
 
     - ``ttl``: its TTL in seconds.
-    - ``due``: the total number of calm seconds after which it must have expired.
+    - ``due``: the total number of stable seconds after which it must have expired.
     - ``unextended``: the value of ``due`` if new leaders did not restart the TTL.
     - ``checkpoint``: the remaining seconds from which a new leader starts counting.
     - ``promised``: the time before which it must not expire.
@@ -42,8 +42,8 @@ class LeaseBounds:
 class LeaseTracker:
     """The expiry bounds of all leases.
 
-    - ``slack``: the number of calm seconds by which a lease may expire late.
-    - ``calm``: the number of calm seconds so far.
+    - ``slack``: the number of stable seconds by which a lease may expire late.
+    - ``stable_seconds``: the number of stable seconds so far.
     - ``spans``: the bounds of each lease that no client has revoked, by lease ID.
     """
 
@@ -85,7 +85,7 @@ class LeaseTracker:
         return self._with(lease, lambda span: evolve(span, expired=by))
 
     def after_stable_seconds(self, seconds: float) -> LeaseTracker:
-        """Advance the count of calm seconds."""
+        """Advance the count of stable seconds."""
         return evolve(self, stable_seconds=self.stable_seconds + seconds)
 
     def failed_over(self) -> LeaseTracker:

@@ -59,7 +59,7 @@ def handle_create(
     """Create the object if it is valid and its name is free.
 
     ``version`` is the resourceVersion that the client sent, which a new object must not have. The
-    storage layer rejects it, after all other checks. ``denied`` is the response to a valid object
+    storage backend rejects it, after all other checks. ``denied`` is the response to a valid object
     if the user may not create it.
     """
     given = request.obj if terms.whole else kind_by_name(request.obj.kind).new(request.obj)

@@ -1,4 +1,4 @@
-"""HTTP layer of the API server: dispatches a request to its handler and returns the response.
+"""HTTP handler of the API server: dispatches a request to its handler and returns the response.
 
 Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve_http` is a program, like
 :func:`~wavetank.model.apiserver.server.handle_basic_request`, and runs the same handlers. Every

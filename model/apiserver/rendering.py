@@ -176,7 +176,7 @@ def render_error_response(
 ) -> HttpResponse:
     """Render an error response as a Status. With ``of_kind``, it names the kind, not the resource.
 
-    Validation errors always name the kind, unless they come from the storage layer.
+    Validation errors always name the kind, unless they come from the storage.
     """
     group, reason = route.group, response.reason
     if not reason or isinstance(response, VerbatimErrorResponse):

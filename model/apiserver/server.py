@@ -153,7 +153,7 @@ def _dispatch_request(request: Request, now: Moment, terms: HandlerOptions) -> H
         case UpdateStatus():
             return (yield from handle_status_update(request, terms))
         case Patch():
-            # Imported on demand: most runs send no patch, and the HTTP layer is slow to import.
+            # Imported on demand: most runs send no patch, and the HTTP code is slow to import.
             from wavetank.model.apiserver.typed_patch import handle_patch
 
             return (yield from handle_patch(request, now, terms))

@@ -1,6 +1,6 @@
 """The user operation that sends one of the HTTP requests in ``KubeConfig.requests``.
 
-Other user operations send typed requests, which bypass the HTTP layer, field management and most
+Other user operations send typed requests, which bypass HTTP handling, field management and most
 admission plugins. This one is atomic, and reads its target before and after the request.
 """
 

@@ -70,7 +70,7 @@ EXCLUDED_FIELDS = (
 )
 """Fields of the control plane that are excluded from its form.
 
-The calm phase neither changes nor consumes them, except the clock, to which all times are made
+Recovery neither changes nor consumes them, except the clock, to which all times are made
 relative. The ``full`` model adds the relevant state of a replicated etcd.
 """
 

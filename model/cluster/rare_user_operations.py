@@ -1,7 +1,7 @@
 """Less common user operations: taints, labels, rollbacks, load changes and node removal.
 
 They follow the conventions in ``users.py``, and are enabled only if the configuration sets
-``rare_wishes``. A changed object is written as a whole, as with ``kubectl edit``.
+``rare_user_operations``. A changed object is written as a whole, as with ``kubectl edit``.
 """
 
 from __future__ import annotations

@@ -104,7 +104,7 @@ def real_component_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], 
     """Return the rules for what real components do."""
 
     def issue(plane: ControlPlane, action: IssueRequest) -> ClusterTransition:
-        # Imported on demand: the HTTP layer is slow to import.
+        # Imported on demand: the HTTP code is slow to import.
         from wavetank.model.apiserver.forwarding import to_typed_request
         from wavetank.model.apiserver.http import HttpRequest
 

@@ -1,4 +1,4 @@
-"""The calm phase of the control plane: a fair, fault-free schedule.
+"""The recovery phase of the control plane: a fair, fault-free schedule.
 
 One round heals and restarts everything (API servers first), relists the lost watches and advances
 time by ten seconds. Then, twice: every process catches up, and containers become ready, finish

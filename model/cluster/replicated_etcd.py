@@ -239,7 +239,7 @@ def time_out_handler(
     number: int,
     response: Response = ETCD_TIMEOUT_RESPONSE,
 ) -> ClusterTransition:
-    """Stop a handler's wait for etcd, and respond with ``told``, by default a timeout."""
+    """Stop a handler's wait for etcd, and respond with ``response``, by default a timeout."""
     server = plane.server_of(process)
     server = evolve(server, handling=server.handling.discard((process, number)))
     return cancel_unawaited_calls(

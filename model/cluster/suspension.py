@@ -2,7 +2,7 @@
 
 With the atomic store, ``Send`` runs a handler's reads and its next write in one step. This fault
 runs only the reads, so other requests can write in between and the handler's compare-and-swap can
-fail. The request stays pending: the next ``Send`` for it, also within ``CatchUp`` or the calm
+fail. The request stays pending: the next ``Send`` for it, also within ``CatchUp`` or the recovery
 phase, resumes the handler. With a replicated etcd every read and write is already a separate step,
 so the fault is never enabled there.
 """

@@ -154,7 +154,7 @@ class Retry(Ask):
 class AskFor(Ask):
     """A client sends one of the predefined special requests.
 
-    ``wish``: the request's name, a key of ``PREDEFINED_REQUESTS``.
+    ``request_name``: the request's name, a key of ``PREDEFINED_REQUESTS``.
     """
 
     request_name: str
@@ -165,7 +165,7 @@ class AskFor(Ask):
 
 @frozen
 class AskForAll(Ask):
-    """A client sends every request in ``PREDEFINED_REQUESTS`` in a row, starting at ``wish`` and
+    """A client sends every request in ``PREDEFINED_REQUESTS`` in a row, starting at ``request_name`` and
     wrapping.
 
     ``backwards``: reverse the order, so that each request runs against different key states.

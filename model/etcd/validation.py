@@ -1,4 +1,4 @@
-"""Request validation at a server's gRPC layer (etcd ``server/etcdserver/api/v3rpc``).
+"""Request validation in the gRPC server (etcd ``server/etcdserver/api/v3rpc``).
 
 These checks run before a request is proposed. They inspect only the request, never the store.
 """

@@ -1,4 +1,4 @@
-"""What static checkers warn of: the outcome is told where it comes about, and nowhere else."""
+"""Problems that linters warn of: a consequence is reported only where it occurs."""
 
 from pathlib import Path
 

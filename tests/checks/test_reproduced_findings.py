@@ -1,4 +1,4 @@
-"""What a look at the manifests suggests is shown by a run, and what is harmless is not told."""
+"""Static findings are reproduced by a run, and harmless ones are not reported."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Requests that fail while something is rolled out are told, once for all that are alike."""
+"""Requests that fail during a rollout are reported, once per group of similar failures."""
 
 from __future__ import annotations
 

@@ -193,7 +193,7 @@ def test_slow_cluster_is_not_judged_before_it_converges(tmp_path) -> None:
 
 @pytest.mark.parametrize(("more", "names"), [("", ["a quota refuses pods"]), ("LimitRange", [])])
 def test_quota_requires_resources_and_is_reported_once(tmp_path, more, names) -> None:
-    """The pods that are missing in the runs are that of the quota, and are not told again."""
+    """Pods that are missing in the runs because of the quota are not reported a second time."""
     quota = "---\n{apiVersion: v1, kind: %s, metadata: {name: q}, spec: {%s}}\n"
     text = NODES + DB.split("---")[0] + quota % ("ResourceQuota", 'hard: {limits.cpu: "4"}')
     if more:

@@ -155,7 +155,7 @@ def test_volume_deadlock_and_missing_target_port_are_reported(tmp_path: Path) ->
 
 
 def test_all_infeasibility_reasons_are_reported() -> None:
-    output = static_findings_of("one-reason-of-three-is-told")["not everything can be placed"]
+    output = static_findings_of("one-reason-of-three-is-reported")["not everything can be placed"]
     assert [story.split(" needs")[0] for story in output] == [
         "1 pod of Deployment a",
         "1 pod of Deployment b",
@@ -201,7 +201,7 @@ def test_only_unsimulated_kinds_is_not_a_pass(capsys, name, kind) -> None:
     assert f"only kinds that are neither simulated nor checked: {kind}" in output
     assert output.splitlines()[-1].startswith("undecided, the check is incomplete")
     assert "; nothing was simulated" in output.splitlines()[-1]
-    assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", path, "--budget", "50", "--no-save"]) == 3
     assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 
 
@@ -213,7 +213,7 @@ def test_unknown_custom_resource_leaves_the_check_undecided(capsys) -> None:
     assert "not modelled): SearchCluster.search.example.org (1)" in output
     assert "SearchCluster default/logs has pods (spec.nodes) that are not simulated" in output
     assert output.splitlines()[-1].startswith("undecided")
-    assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", path, "--budget", "50", "--no-save"]) == 3
     assert "(unknown kinds): SearchCluster.search.example.org (1)" in capsys.readouterr().err
 
 
@@ -253,14 +253,14 @@ OLD = """{apiVersion: apps.openshift.io/v1, kind: DeploymentConfig, metadata: {n
 
 @pytest.mark.slow
 def test_hunt_refuses_a_billion_pods_and_reports_generated_nodes(tmp_path: Path, capsys) -> None:
-    assert main(["hunt", "--world", str(FOUND / "15_replicas_huge.yaml")]) == 2
+    assert main(["hunt", "--model", str(FOUND / "15_replicas_huge.yaml")]) == 2
     assert "the limit is 3,000" in capsys.readouterr().err
     few = str(FOUND / "false-alarm-replicas-left-to-the-autoscaler.yaml")
-    assert main(["hunt", "--world", few, "--budget", "50", "--no-save"]) == 0
+    assert main(["hunt", "--model", few, "--budget", "50", "--no-save"]) == 0
     assert "generated 3 nodes, n1 to n3" in capsys.readouterr().err
     left_out = tmp_path / "old.yaml"
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
-    assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", str(left_out), "--budget", "50", "--no-save"]) == 3
     output = capsys.readouterr()
     assert "(unknown kinds): DeploymentConfig.apps.openshift.io (1)" in output.err
     assert "Some manifests were not simulated" in output.out

@@ -73,13 +73,13 @@ def test_the_same_seed_is_the_same_hunt(folder: Path, capsys: pytest.CaptureFixt
 
 BAD = {
     "unknown command": (["hutn"], "unknown command 'hutn'; did you mean 'hunt'"),
-    "unknown world": (["hunt", "--world", "rafft"], "unknown model 'rafft'; did you mean 'raft'"),
+    "unknown model": (["hunt", "--world", "rafft"], "unknown model 'rafft'; did you mean 'raft'"),
     "unknown defect": (["hunt", "--defect", "R33"], "unknown defect 'R33'; did you mean"),
     "unknown invariant": (
         ["hunt", "--world", "raft", "--invariant", "leader_completness"],
         "did you mean 'leader_completeness'",
     ),
-    "defect of another world": (
+    "defect of another model": (
         ["hunt", "--world", "kube", "--defect", "R3"],
         "defect R3 needs the raft model, not kube",
     ),

@@ -1,4 +1,4 @@
-"""Every field of a class of the model is told in the class's docstring, as ``name``.
+"""Every field of a model class is documented in the class's docstring, as ``name``.
 
 Or in that of a class above it, or of one of the same module that it refers to.
 """

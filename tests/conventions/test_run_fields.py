@@ -43,7 +43,7 @@ def changed_fields(text):
     "source, found",
     [
         ("x, run.state = 1, 2", ["run.state"]),
-        ("self.tank.findings += more", ["self.tank.findings"]),
+        ("self.current_run.findings += more", ["self.current_run.findings"]),
         ("del run.actions[3:]", ["run.actions"]),
         ("run.actions.pop()", ["run.actions"]),
         ("class Mine(Run[int]):\n def f(self): self.recovery = None", ["self.recovery"]),

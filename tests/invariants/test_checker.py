@@ -25,7 +25,7 @@ class Splash(Observation):
 
 @frozen
 class Inspected(Observation):
-    """A process has looked at the tank."""
+    """A process has looked at the reservoir."""
 
     process: str
 
@@ -37,17 +37,17 @@ def pour(reservoir: Bucket, action: Pour) -> Transition[Bucket]:
 
 
 MODEL = Model(
-    name="tank",
+    name="reservoir",
     config=Bucket,
     start=lambda config: Bucket(),
     rules=(Rule(Pour, pour, lambda reservoir: ((1, -1),)),),
-    components=(Component("tank", lambda reservoir: reservoir),),
+    components=(Component("reservoir", lambda reservoir: reservoir),),
     recovery=lambda reservoir: (),
 )
 
 
 def invariant(kind: Kind, check, **more) -> Invariant:
-    return Invariant("toy", "tank", kind, "this test", check, "Doc.", **more)
+    return Invariant("toy", "reservoir", kind, "this test", check, "Doc.", **more)
 
 
 def findings_after(invariant: Invariant, *litres: int, model: Model[Bucket] = MODEL):

@@ -46,7 +46,7 @@ def pour(reservoir: Bucket, action: Pour) -> Transition[Bucket]:
 
 
 MODEL = Model(
-    name="tank",
+    name="reservoir",
     config=Bucket,
     start=lambda config: config,
     rules=(
@@ -60,15 +60,15 @@ MODEL = Model(
             lambda reservoir: (("left", "right"), (1, 2)),
         ),
     ),
-    components=(Component("tank", lambda reservoir: reservoir),),
+    components=(Component("reservoir", lambda reservoir: reservoir),),
     recovery=lambda reservoir: (),
 )
 
 
 def counting_ghost(calls: list[str]) -> Ghost[int]:
-    @ghost("tank", start=lambda reservoir: reservoir.level, sees=(Poured,))
+    @ghost("reservoir", start=lambda reservoir: reservoir.level, sees=(Poured,))
     def poured(total: int, before: Bucket, seen: Poured, after: Bucket) -> int:
-        """All that was ever in the tank."""
+        """All that was ever in the reservoir."""
         calls.append(f"{total}+{seen.litres} ({before.level}->{after.level})")
         return total + seen.litres
 
@@ -76,11 +76,11 @@ def counting_ghost(calls: list[str]) -> Ghost[int]:
 
 
 def make_invariant(kind: Kind, check, *ghosts, name="toy", **more) -> Invariant:
-    return Invariant(name, "tank", kind, "this test", check, "Doc.", ghosts=ghosts, **more)
+    return Invariant(name, "reservoir", kind, "this test", check, "Doc.", ghosts=ghosts, **more)
 
 
 class CheckedRun:
-    """A run of the tank under some invariants: what they said of the last step, and readings."""
+    """A run of the reservoir under some invariants, with the last step's results and readings."""
 
     def __init__(self, *invariants: Invariant, start: Bucket = Bucket()) -> None:
         self.checker = Checker.of(MODEL, invariants)
@@ -193,7 +193,7 @@ def test_each_rechecks_all_values_when_its_ghost_changed() -> None:
 
 
 def test_ghost_without_observations_is_folded_once_per_step() -> None:
-    @ghost("tank", start=lambda reservoir: (reservoir.level, reservoir.level))
+    @ghost("reservoir", start=lambda reservoir: (reservoir.level, reservoir.level))
     def levels(
         seen: tuple[int, int], before: Bucket, nothing: None, after: Bucket
     ) -> tuple[int, int]:
@@ -248,7 +248,7 @@ def test_two_ghosts_of_one_name_are_refused() -> None:
 
 
 def test_a_ghost_without_a_docstring_is_described_by_its_name() -> None:
-    @ghost("tank", start=lambda reservoir: 0)
+    @ghost("reservoir", start=lambda reservoir: 0)
     def litres_poured(value, before, seen, after):
         return value
 

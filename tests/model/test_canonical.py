@@ -1,4 +1,4 @@
-"""Forms of small values: what is told of each sort, and what of that two forms may share."""
+"""Canonical forms of small values: what each type keeps, and what two forms may share."""
 
 from typing import Annotated, Any, Generic, NewType, TypeVar
 

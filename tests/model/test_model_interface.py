@@ -1,4 +1,4 @@
-"""The contract of a layer, on the smallest system there is: one counter, one fault."""
+"""The contract of a model, on the smallest system there is: one counter, one fault."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""The plugin in a repository of its own: traces are tests, options hunt, failures are told.
+"""The plugin in a repository of its own: traces are tests, options hunt, failures are reported.
 
 Each session is a process of its own, because invariants that it declares stay declared.
 """

@@ -125,7 +125,7 @@ def test_lanes_named_in_the_evidence_come_first_in_a_large_cluster() -> None:
     about = [lane.identity for lane in lanes if named.of_lane(lane)]
     assert about == ["n7"]
     assert order_lanes(lanes, about, ["n3", "n2"])[:4] == [7, 2, 3, 0]
-    assert order_lanes(lanes[:3], ["n2"], []) == [0, 1, 2], "a small world keeps its order"
+    assert order_lanes(lanes[:3], ["n2"], []) == [0, 1, 2], "a small cluster keeps its order"
 
 
 def test_name_inside_a_longer_name_is_not_a_match() -> None:

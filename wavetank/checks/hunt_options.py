@@ -30,7 +30,7 @@ class HuntOptions:
     """Overrides of the hunt's configuration. None keeps the default.
 
     - ``faults``: the maximum occurrences of each fault in a run, by name.
-    - ``wishes``: the maximum number of user operations in a run.
+    - ``max_user_operations``: the maximum number of user operations in a run.
     - ``warm_up``: the number of fair rounds before a run begins.
     - ``restrictions``: limits on the hunt, which is then the only place where the user's own
       invariants are checked.

@@ -64,7 +64,7 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     ``with_evidence``: end with the invariant's evidence, for a finding that is worded differently.
     """
     lines: list[tuple[str, bool]] = []
-    state = Run(run.model, run.config, run.checker).state  # cached, unlike layer.start
+    state = Run(run.model, run.config, run.checker).state  # cached, unlike model.start
     evidence = run.findings[0].evidence
     names = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
     named = {_workload_key(name.partition(" ")[2]) for name in names if name and not with_evidence}

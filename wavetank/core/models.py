@@ -73,7 +73,7 @@ def _fixed_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], M
 def _model_factory_with_controllers(
     module: str, stock: str, make: str
 ) -> Callable[[tuple[Controller, ...]], Model[Any]]:
-    """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
+    """Return a factory that uses the model ``stock``, or calls ``make`` for custom controllers."""
     return lambda controllers: (
         import_object(f"{module}:{make}")(controllers)
         if controllers
@@ -82,7 +82,7 @@ def _model_factory_with_controllers(
 
 
 def _served_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
-    """Return a factory for a served model. The layer without custom controllers is cached."""
+    """Return a factory for a served model. The model without custom controllers is cached."""
     default_model = cache(lambda: _build_served_model(reference, ()))
     return lambda controllers: (
         _build_served_model(reference, controllers) if controllers else default_model()
@@ -228,8 +228,8 @@ class _Registration:
     place: str
 
 
-_worlds: dict[str, ModelEntry] = {entry.name: entry for entry in BUILT_IN_MODELS}
-_world_locations: dict[str, str] = {}
+_models: dict[str, ModelEntry] = {entry.name: entry for entry in BUILT_IN_MODELS}
+_model_locations: dict[str, str] = {}
 _rules: dict[str, tuple[_Registration, ...]] = {}
 _controllers: dict[str, _Registration] = {}
 
@@ -238,12 +238,12 @@ def huntable_models() -> tuple[ModelEntry, ...]:
     """Return the models that can be hunted: built-in ones first, smallest first, then custom
     ones.
     """
-    return tuple(entry for entry in _worlds.values() if entry.is_hunted)
+    return tuple(entry for entry in _models.values() if entry.is_hunted)
 
 
 def all_models() -> tuple[ModelEntry, ...]:
     """Return every model, including those that only other commands than ``hunt`` run."""
-    return tuple(_worlds.values())
+    return tuple(_models.values())
 
 
 def huntable_model_names() -> tuple[str, ...]:
@@ -252,20 +252,20 @@ def huntable_model_names() -> tuple[str, ...]:
 
 
 def invariant_modules_of(name: str) -> tuple[str, ...]:
-    """Return the modules that declare a model's invariants; none for an unregistered layer."""
-    entry = _worlds.get(name)
+    """Return the modules that declare a model's invariants; none for an unregistered model."""
+    entry = _models.get(name)
     places = () if entry is None else entry.invariants
     return tuple(module for place in places for module in invariant_modules(place))
 
 
 def model_entry_named(name: str) -> ModelEntry:
     """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
-    if name not in _worlds:
+    if name not in _models:
         raise BadInput(
-            f"unknown model {truncate_name(name)!r}{did_you_mean(name, _worlds)}; "
-            f"choose from: {', '.join(_worlds)}"
+            f"unknown model {truncate_name(name)!r}{did_you_mean(name, _models)}; "
+            f"choose from: {', '.join(_models)}"
         )
-    return _worlds[name]
+    return _models[name]
 
 
 def variants_of(name: str) -> Mapping[str, Any]:
@@ -310,7 +310,7 @@ def is_fault_rule(rule: Row[Any]) -> bool:
 
 
 def _adapt_rule_to_model(rule: Row[Any], entry: ModelEntry, model: Model[Any]) -> Row[Any]:
-    """Return a custom rule as a row of ``layer``. A fault can then take that model's actions."""
+    """Return a custom rule as a row of ``model``. A fault can then take that model's actions."""
     if not isinstance(rule, Rule) or not is_fault_rule(rule):
         return rule
     if not entry.lift:
@@ -323,7 +323,7 @@ def _adapt_rule_to_model(rule: Row[Any], entry: ModelEntry, model: Model[Any]) -
 
 def _added_rules(name: str) -> tuple[_Registration, ...]:
     """Return the rules that were added to a model, and the custom faults that it inherits."""
-    own, entry = _rules.get(name, ()), _worlds.get(name)
+    own, entry = _rules.get(name, ()), _models.get(name)
     inherited = (
         each
         for each in _rules.get(entry.faults_of if entry else "", ())
@@ -345,15 +345,15 @@ def custom_faults(model: Model[Any]) -> tuple[str, ...]:
 
 def has_user_extensions(name: str) -> bool:
     """Return whether the model is user-defined, or has custom rules or controllers."""
-    entry = _worlds.get(name)
+    entry = _models.get(name)
     has_own_controllers = entry is not None and entry.has_controllers and bool(_controllers)
-    return name in _world_locations or bool(_added_rules(name)) or has_own_controllers
+    return name in _model_locations or bool(_added_rules(name)) or has_own_controllers
 
 
 def registered_extensions() -> set[tuple[str, str]]:
     """Return (model, name) for each custom model, and each custom rule and controller in one."""
-    found = {(name, "") for name in _world_locations}
-    for name, entry in _worlds.items():
+    found = {(name, "") for name in _model_locations}
+    for name, entry in _models.items():
         found.update((name, f"rule {each.what.name}") for each in _added_rules(name))
         found.update((name, f"controller {each}") for each in _controllers if entry.has_controllers)
     return found
@@ -417,8 +417,8 @@ def register_controller(controller: Controller, place: str) -> None:
 
 def register_model(entry: ModelEntry, place: str) -> None:
     """Register a model. Raises ``ValueError`` if its name was registered from another location."""
-    if entry.name in _worlds and _world_locations.get(entry.name) != place:
-        known = _world_locations.get(entry.name, "wavetank")
+    if entry.name in _models and _model_locations.get(entry.name) != place:
+        known = _model_locations.get(entry.name, "wavetank")
         raise ValueError(f"model {entry.name!r} is already defined by {known}; choose another name")
-    _worlds[entry.name] = entry
-    _world_locations[entry.name] = place
+    _models[entry.name] = entry
+    _model_locations[entry.name] = place

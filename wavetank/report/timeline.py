@@ -65,11 +65,11 @@ class Step:
     """One action of a run.
 
     - ``action``: None for the initial state, and for several rounds that are shown as one step.
-    - ``phase``: ``trace``, ``calm`` (the recovery phase) or ``cycle`` (rounds that repeat forever).
+    - ``phase``: ``"trace"``, ``"calm"`` (the recovery phase) or ``"cycle"`` (rounds that repeat forever).
     - ``round``: the round of the recovery phase, or 0.
     - ``small``: its primitive actions, up to the violation.
     - ``changes``: a note for each lane whose state changed.
-    - ``world``, ``cards``: the state after it.
+    - ``state``, ``cards``: the state after it.
     - ``violated``: whether the run ends here with a violation.
     - ``calls``: the calls of a Hypothesis machine's own rules that begin before it.
     - ``in_call``: whether such a call took it.
@@ -103,7 +103,7 @@ class Step:
 class Timeline:
     """The steps of a run; ``steps[0]`` is the initial state. Any defect must be injected.
 
-    ``findings`` are the violations at the last step, and ``calm`` is the recovery phase, if any.
+    ``findings`` are the violations at the last step, and ``recovery`` is the recovery phase, if any.
     ``final_calls`` are the calls of a machine's rules after the last step.
     ``is_own_check`` means that a machine's method found the violation, rather than the last step.
     ``ends_in_teardown`` means that it did so after a recovery that is not among the steps.

@@ -16,7 +16,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.identity_cache import memoize_last_call
 
 SECONDS_PER_ROUND = 10
-"""Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.calm`."""
+"""Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.recovery`."""
 
 BASE_ROUNDS = 60
 """Rounds for work that does not depend on a rollout's size: twice the default toleration."""

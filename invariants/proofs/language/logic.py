@@ -1,4 +1,4 @@
-"""Many-sorted first-order logic with integers: a thin layer over z3's terms.
+"""Many-sorted first-order logic with integers: a thin wrapper around z3's terms.
 
 Formulas combine with ``&``, ``|`` and ``~``. Python binds these more tightly than comparisons, so
 write ``(x > 0) & (y > 0)``.

@@ -6,7 +6,7 @@ dropped event changes the converged state.
 
 The controller is deliberately compared with itself, run on a copy of the state. That costs as much
 as many steps, so the check runs only as time passes and only in configurations with
-``rare_wishes``.
+``rare_user_operations``.
 """
 
 from __future__ import annotations

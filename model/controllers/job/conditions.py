@@ -124,7 +124,7 @@ def completions_met_condition(
 
 
 def with_job_condition(status: JobStatus, new: Condition) -> JobStatus:
-    """Return the status with the condition ``told`` added, or replaced if its status differs."""
+    """Return the status with the condition ``new`` added, or replaced if its status differs."""
     before = condition(status.conditions, new.type)
     if before is None:
         return evolve(status, conditions=(*status.conditions, new))

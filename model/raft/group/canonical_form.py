@@ -40,7 +40,7 @@ from wavetank.model.semantic_types import Bytes, Index, Term, Ticks
 def group_canonical_form(group: RaftGroup) -> CanonicalForm:
     """Return the canonical form: the part of the group's state that determines fair rounds.
 
-    It omits the run's bounds and fault limits, which the calm phase does not use.
+    It omits the run's bounds and fault limits, which the recovery phase does not use.
     """
     relevant = lowest_active_term(group) % len(group.ids), trim_dead_state(group)
     return canonicalize(relevant, normalizers_for(group))

@@ -23,7 +23,7 @@ TRACES = {
     "12_version_float": (2, "$.version: expected a whole number"),
     "13_no_actions": (2, "$.actions: the field is missing"),
     "14_unknown_field": (2, "$.extra: unknown field"),
-    "15_unknown_layer": (2, "$.layer: unknown model 'zookeeper'"),
+    "15_unknown_model": (2, "$.layer: unknown model 'zookeeper'"),
     "16_unknown_invariant": (2, "$.invariant: unknown invariant 'everything_is_fine'"),
     "17_unknown_defect": (2, "$.defect: unknown defect 'R99'; did you mean 'R9'"),
     "18_unknown_action": (2, "$.actions.0..do: the raft model has no action 'explode'"),
@@ -38,8 +38,8 @@ TRACES = {
     "29_evidence_escape": (2, "$.evidence.0.: expected text"),
     "30_evidence_markup": (1, "still violated"),
     "31_html_in_evidence": (1, "still violated"),
-    "32_defect_other_layer": (2, "$.defect: B1 is a defect of kube"),
-    "33_invariant_other_layer": (2, "is not in the raft model, only in kube"),
+    "32_defect_other_model": (2, "$.defect: B1 is a defect of kube"),
+    "33_invariant_other_model": (2, "is not in the raft model, only in kube"),
     "34_config_unknown_field": (2, "$.config.memberz: unknown field; did you mean 'members'"),
     "35_config_members_0": (2, "'members' must be >= 1"),
     "36_config_members_1e9": (2, "'members' must be <= 7"),
@@ -61,7 +61,7 @@ TRACES = {
     "56_bom": (1, "still violated"),
     "58_trailing_text": (2, "not JSON"),
     "59_actions_null": (2, "$.actions: expected a list"),
-    "60_layer_list": (2, "$.layer: expected a string"),
+    "60_model_list": (2, "$.layer: expected a string"),
     "61_invariant_list": (2, "$.invariant: expected a string"),
     "62_huge_string": (2, "$.config: expected an object, found 'x+... .20002 characters"),
     "64_action_bool_member": (2, "expected a whole number, found True"),
@@ -70,7 +70,7 @@ TRACES = {
     "68_livelock_verdict_on_safety": (2, "$.verdict: 'livelock' is said of what must happen"),
     "70_config_proposals_1e18": (2, "expected a number from 0 to 10,000"),
     "71_config_clock_skew_neg": (2, "$.config: clock_skew must be at least 1"),
-    "73_etcd_layer_config": (2, "$.config.clients: expected a number from 0 to 10,000"),
+    "73_etcd_model_config": (2, "$.config.clients: expected a number from 0 to 10,000"),
 }
 
 

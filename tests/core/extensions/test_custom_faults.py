@@ -47,7 +47,7 @@ def load(tmp_path):
 
 
 def start_with_rack_outage(model, **faults):
-    """Return the layer, a converged state with these fault limits, and the outage's class."""
+    """Return the model, a converged state with these fault limits, and the outage's class."""
     built_model = model_named(model)
     config = Restrictions(start_converged=True, faults=faults).apply(
         built_model, built_model.config()
@@ -114,7 +114,7 @@ def test_a_step_can_also_call_the_model(load):
 
 
 STEPS_BY_HAND = (
-    "cluster = KUBE.step(cluster, CrashNode(node)).world\n    return Transition(cluster)"
+    "cluster = KUBE.step(cluster, CrashNode(node)).state\n    return Transition(cluster)"
 )
 
 

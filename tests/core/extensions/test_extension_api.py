@@ -1,4 +1,4 @@
-"""What users bring through ``wavetank.own``, and how they are told what is wrong with it.
+"""Extensions registered through ``wavetank.own``, and the errors that invalid ones produce.
 
 Each file is loaded in a process of its own, because what it declares stays declared.
 """
@@ -66,7 +66,7 @@ add_model(
         start=lambda config: Shop((0,) * config.tills),
         rules=(Rule(Pay, pay, domains=lambda shop: (range(len(shop.taken)),)),),
         components=(Component("shop", lambda shop: shop),),
-        calm=lambda shop: (),
+        recovery=lambda shop: (),
     ),
     scene=Scene(cards),
 )
@@ -123,7 +123,7 @@ def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> N
     )
     assert done.returncode == 0, done.stdout
     asked = int(re.findall(r"(\d+) passed", done.stdout)[0])
-    assert asked >= 13, "as many properties as of a world of ours"
+    assert asked >= 13, "as many properties as of a built-in model"
 
 
 GHOST = """from wavetank.own import always, ghost
@@ -146,17 +146,17 @@ class Sink(Action):
 
 BROKEN = {
     "a rule that does not say what to act on": (
-        FAULT + "add_rule('raft', Rule(Sink, lambda world, action: Transition(world)))\n",
+        FAULT + "add_rule('raft', Rule(Sink, lambda state, action: Transition(state)))\n",
         r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): "
         r"pass domains=lambda state: \(values, ...\)",
     ),
-    "a rule for a world that there is none of": (
-        FAULT + "add_rule('rafft', Rule(Sink, lambda world, action: Transition(world)))\n",
+    "a rule for an unknown model": (
+        FAULT + "add_rule('rafft', Rule(Sink, lambda state, action: Transition(state)))\n",
         r"mine.py:9: add_rule: unknown model 'rafft'; did you mean 'raft'",
     ),
     "a step that returns no transition": (
         FAULT
-        + "add_rule('raft', Rule(Sink, lambda world, action: world, lambda world: ((1, 2),)))\n",
+        + "add_rule('raft', Rule(Sink, lambda state, action: state, lambda state: ((1, 2),)))\n",
         r"mine.py:9: the rule for Sink: step must return a Transition\(state\), not RaftGroup",
     ),
     "domains that throw": (
@@ -227,7 +227,7 @@ BROKEN = {
         "add_controller(controller('placer', 'Pod', make()))\n",
         r"^wavetank: \S*mine.py:3: .*move it to the top level of its module",
     ),
-    "a world of a name that is taken": (
+    "a model whose name is taken": (
         MODEL_SOURCE.replace('name="shop"', 'name="kube"'),
         r"mine.py:\d+: model 'kube' is already defined by wavetank",
     ),

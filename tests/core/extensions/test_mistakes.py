@@ -42,7 +42,7 @@ MISTAKES = {
         "    yield from ()",
         r"mine.py:7: InvariantHangs: an invariant does not terminate",
     ),
-    "a loop in the first world": (
+    "a loop in the initial state": (
         ALWAYS,
         "compute_forever()\n    yield from ()",
         r"mine.py:7: InvariantHangs: an invariant does not terminate",
@@ -81,8 +81,8 @@ from wavetank.own import Action, Rule, Schedule, Transition, add_rule, fault_rul
 @frozen
 class Sink(Action):
     member: int
-def stay(world, action): return Transition(world)
-def both(world): return ((1, 2),)
+def stay(state, action): return Transition(state)
+def both(state): return ((1, 2),)
 add_rule('raft', {rule})
 """
 
@@ -165,7 +165,7 @@ def pay(shop, action): return Transition(shop + 1)
 def tills(shop): return (range(5),)
 what = dict(
     name='shop', config=Config, start=lambda config: 0, rules=(Rule(Pay, pay, tills),),
-    components=(Component('shop', lambda shop: shop),), calm=lambda shop: (),
+    components=(Component('shop', lambda shop: shop),), recovery=lambda shop: (),
 )
 {change}
 add_model(Model(**what), **more)
@@ -177,7 +177,7 @@ SHOPS = {
         "what['start'], more = (lambda config: config.shelves), {}",
         r"start\(config\(\)\) raises AttributeError",
     ),
-    "a world that is no value": (
+    "a state that is not a value": (
         "what['start'], more = (lambda config: [0]), {}",
         r"hashing its initial state, which must be immutable, raises TypeError",
     ),

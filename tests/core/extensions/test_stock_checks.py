@@ -185,8 +185,8 @@ MISTAKES = {
 """By what its author did: the check that it breaks, and the reconcile."""
 
 
-for world in huntable_model_names():  # imported once, and not in every process that is forked
-    invariants_for(model_named(world))
+for name in huntable_model_names():  # imported once, and not in every process that is forked
+    invariants_for(model_named(name))
 
 SOURCES = (CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE)
 """Of the stock checks; the other invariants are not asked here."""

@@ -1,4 +1,4 @@
-"""The calm after the storm: reached and stays, a livelock, or not within the bound."""
+"""The outcomes of recovery: convergence, a livelock, or no convergence within the bound."""
 
 from collections.abc import Callable, Generator, Hashable
 from typing import Any

@@ -318,7 +318,7 @@ def test_a_run_that_hangs_has_digests_and_is_replayed_like_any_other() -> None:
         assert [finding.invariant for finding in run.findings] == [NO_STEP_HANGS]
         digests = state_digests(MODEL, Settings(), run.actions)
     assert len(digests) == 3
-    assert digests[1] == digests[2], "a step that does not end leaves the world as it is"
+    assert digests[1] == digests[2], "a step that does not end leaves the state as it is"
 
 
 def test_runs_of_one_configuration_share_its_initial_state() -> None:

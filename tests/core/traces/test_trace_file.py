@@ -80,7 +80,7 @@ BAD = {
     "wrong type": (_trace_json_with(actions={}), "$.actions"),
     "wrong evidence": (_trace_json_with(evidence=[1]), "$.evidence: expected a list of strings"),
     "wrong made_by": (_trace_json_with(made_by={"python": 3}), "$.made_by"),
-    "unknown layer": (
+    "unknown model": (
         _trace_json_with(layer="raff"),
         "$.layer: unknown model 'raff'; did you mean 'raft'",
     ),
@@ -124,7 +124,7 @@ BAD = {
         "$.evidence[0]: expected text, found the character '\\x1b'",
     ),
     "half a character": (_trace_json_with(driver="\ud800"), "$.driver: expected text"),
-    "no world": (
+    "a configuration of the wrong type": (
         _trace_json_with(config={"members": "three"}),
         "$.config.members: expected a whole number, found 'three'",
     ),

@@ -1,4 +1,4 @@
-"""What is found in a variant of a world can be read back."""
+"""A trace found in a variant of a model can be read back."""
 
 import pytest
 

@@ -1,7 +1,7 @@
 """API servers that lag: lists and gets of now are linearizable, the others keep their promises.
 
-A client that only reads (``reader``) runs in random worlds of ``kube`` and ``full`` with several
-API servers. What it was told is a history, which the checker of histories explains or not.
+A client that only reads (``reader``) runs in random states of ``kube`` and ``full`` with several
+API servers. Its responses form a history, which the history checker accepts or rejects.
 """
 
 from random import Random
@@ -26,7 +26,7 @@ from wavetank.search.walks.random_walk import generate_episodes
 
 SEVERAL = evolve(CONFIG_WITH_READER, api_servers=3)
 CONFIGS = {"kube": (SEVERAL, 60), "full": (FullConfig(SEVERAL), 12)}
-"""Configuration and number of runs, by layer."""
+"""Configuration and number of runs, by model."""
 
 PROMISES = (
     "get_without_resource_version_is_fresh",

@@ -244,7 +244,7 @@ MISTAKES = {
         DeleteObject("ReplicaSet default/b"),
     ),
 }
-"""By invariant: the world, the function, what is made of it, and what somebody does."""
+"""By invariant: the variant, the function, its replacement, and the user's actions."""
 
 
 def violated_invariants(start: Run, action) -> list[str]:

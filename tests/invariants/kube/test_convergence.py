@@ -35,7 +35,7 @@ from wavetank.model.interface import Transition
 
 
 def converged_state(rounds: int = 4) -> ControlPlane:
-    """The example world after a few fair rounds."""
+    """The example cluster after a few fair rounds."""
     plane = KUBE.start(KUBE.config())
     for _ in range(rounds):
         for action in KUBE.recovery(plane):
@@ -159,6 +159,6 @@ def test_pod_created_mid_run_with_a_node_name_is_tracked() -> None:
 def findings_after_binding(
     checker: Checker, plane: ControlPlane, bound: Transition
 ) -> tuple[Finding, ...]:
-    """What is found when a pod is bound in this world."""
+    """What is found when a pod is bound in this state."""
     readings, _ = checker.start(plane)
     return checker.read(readings, plane, CatchUp("scheduler"), bound)[1]

@@ -79,7 +79,7 @@ MISTAKES = {
         [CatchUp("kube-proxy-n1")],
     ),
 }
-"""By invariant: the world, a name in the model, what it stands for instead, and what is done."""
+"""By invariant: the variant, a name in the model, its replacement, and the actions."""
 
 
 @pytest.mark.parametrize("name", MISTAKES)

@@ -109,7 +109,7 @@ MISTAKES = {
         [*WORKS, DeleteObject("Database.example.com default/db")],
     ),
 }
-"""By invariant: the world, a name in a controller, what it stands for instead, and what is done."""
+"""By invariant: the variant, a name in a controller, its replacement, and the actions."""
 
 
 def violated_invariants(start: Run, actions) -> list[str]:

@@ -268,7 +268,7 @@ READS = [
 # -- asynchronous storage writes --------------------------------------------------------------
 
 WRITTEN = Message(MessageType.STORAGE_APPEND_RESP, APPEND_THREAD, 1, 1, 1, 1)
-"""The disk of member 1 has told, in term 1, of entry 1/1."""
+"""The disk of member 1 has acknowledged entry 1/1 in term 1."""
 
 
 def unacknowledged_disk_write(log: Log, term: int, *others, synced: Log | None = None) -> RaftGroup:

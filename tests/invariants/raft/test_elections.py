@@ -259,7 +259,7 @@ BEFORE = group_of(leader(1, term=2, log=TWO_ENTRIES), member(2, term=2), member(
 
 
 def group_in_transfer(transferee, log: Log = TWO_ENTRIES, message: Message = NOW, to: int = 2):
-    """A leader of term 2 with two entries has told ``transferee`` to stand."""
+    """A leader of term 2 with two entries has asked ``transferee`` to campaign."""
     made = leader(1, term=2, log=log, transferee=to)
     return with_messages(group_of(made, transferee, member(3, term=2)), message)
 

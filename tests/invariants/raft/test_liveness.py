@@ -1,4 +1,4 @@
-"""What must come true once the faults have ended: asked directly, and over the calm."""
+"""Liveness invariants of Raft, checked directly and over the recovery phase."""
 
 from typing import Any
 
@@ -42,7 +42,7 @@ from wavetank.model.raft.log import Log
 def run_recovery(
     name: str, group: RaftGroup, defect: str = "", **changes: Any
 ) -> RecoveryResult[RaftGroup]:
-    """What the calm shows of one invariant, with a defect put back for it or not."""
+    """Return the result of recovery for one invariant, with or without an injected defect."""
     checker = Checker.of(RAFT, [attrs_evolve(shipped_invariants()[name], **changes)])
     readings, _ = checker.start(group)
     with put_back(defect_named(defect) if defect else None):
@@ -377,7 +377,7 @@ def test_joint_configuration_with_pending_auto_leave_is_reported() -> None:
     ],
     ids=[
         "not joint",
-        "waits to be told",
+        "waits to be notified",
         "the cluster has no leader",
         "a transfer was asked for",
         "a link is broken",

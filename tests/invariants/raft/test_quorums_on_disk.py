@@ -93,7 +93,7 @@ def test_commit_without_a_durable_quorum_is_reported(
         "just a majority",
         "a majority without the leader",
         "both halves",
-        "a follower is told",
+        "a follower is notified",
         "nothing new",
         "enough after a change in the same step",
         "enough before a change in the same step",

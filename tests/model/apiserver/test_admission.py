@@ -1,4 +1,4 @@
-"""Who has a say in what is written, told as examples over HTTP."""
+"""Admission control, in examples over HTTP."""
 
 from __future__ import annotations
 

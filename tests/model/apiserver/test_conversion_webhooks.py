@@ -100,7 +100,7 @@ def test_a_watch_needs_the_webhook_for_every_event(client: Client) -> None:
     down = {"metadata": {"annotations": {"webhook.wavetank/conversion": "down"}}}
     address = f"{DEFINITIONS}/ships.sea.example.com"
     assert client.ask("PATCH", address, down, "application/merge-patch+json")[0] == 200
-    assert next_events(seen, client.server.cache)[0].is_over is False, "nothing is to be told"
+    assert next_events(seen, client.server.cache)[0].is_over is False, "there is no event to send"
     client.ask("DELETE", f"{OLD}/vasa")
     seen, events = next_events(seen, client.server.cache)
     assert (seen.is_over, events) == (True, ())

@@ -1,4 +1,4 @@
-"""Custom resources over HTTP: what their definition's schema makes of them, told as examples."""
+"""Custom resources over HTTP: examples of how the definition's schema is applied."""
 
 from __future__ import annotations
 

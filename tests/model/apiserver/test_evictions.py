@@ -1,4 +1,4 @@
-"""Evictions as clients see them: what a disruption budget lets go, and how a refusal is told."""
+"""Evictions as clients see them: what a disruption budget allows, and how it refuses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who owns which field after an update, told as a real API server tells it."""
+"""Field ownership after an update, as a real API server reports it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Roles, network policies and the like: nothing acts on them, what is wrong with them is told."""
+"""Kinds that no controller acts on, such as roles and network policies, are still validated."""
 
 from __future__ import annotations
 

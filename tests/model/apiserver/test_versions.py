@@ -1,4 +1,4 @@
-"""Objects in a version that they are not kept in: told, taken, patched and watched."""
+"""Objects in a version other than their storage version: read, written, patched and watched."""
 
 from __future__ import annotations
 

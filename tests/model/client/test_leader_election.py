@@ -1,4 +1,4 @@
-"""Leader election by Lease: one candidate by hand, what it reads and what it is told."""
+"""Leader election by Lease: one candidate stepped by hand, with its reads and their responses."""
 
 from __future__ import annotations
 

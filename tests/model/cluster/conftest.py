@@ -60,7 +60,7 @@ CONTROLLERS = (
 
 
 class ClusterDriver:
-    """A run told step by step: ``do`` takes actions, ``seen`` has what was observed."""
+    """A run driven step by step: ``do`` takes actions, ``seen`` has what was observed."""
 
     def __init__(self, model: Model[ControlPlane], config: KubeConfig) -> None:
         self.model = model
@@ -103,7 +103,7 @@ def model() -> Model[ControlPlane]:
 
 @pytest.fixture
 def port(model: Model[ControlPlane]) -> ClusterDriver:
-    """The default world, with all faults allowed."""
+    """The default cluster, with all faults allowed."""
     return ClusterDriver(
         model, evolve(KubeConfig(), faults=KubeConfig().faults.set("skew clock", 1))
     )

@@ -1,4 +1,4 @@
-"""Runs one controller by hand: what it sees, what it asks, what it is told."""
+"""Runs one controller by hand: its cache, its requests and their responses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Jobs from their first pod to their end, in worlds where only goes wrong what is said to."""
+"""Jobs from their first pod to their end, in clusters with only the scripted failures."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def job(spec: JobSpec, exit_codes: str = "0", restart_policy: str = "Never") -> 
 
 
 def job_after_rounds(rounds: int, of: Job) -> Run:
-    """The world so many fair rounds later, and the Job in it."""
+    """The state so many fair rounds later, and the Job in it."""
     plane = KUBE.start(KubeConfig((example_node("n1", "zone-a"),), objects=(of,)))
     for _ in range(rounds):
         plane = run_fair_round(KUBE, plane)

@@ -1,4 +1,4 @@
-"""What clients of the ``etcd`` world ask for, and what they hear of it."""
+"""The requests of clients in the ``etcd`` model, and their responses."""
 
 from __future__ import annotations
 

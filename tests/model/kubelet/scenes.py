@@ -49,7 +49,7 @@ def pod(*containers: Container, **spec: Any) -> Pod:
 
 @frozen
 class NodeScenario:
-    """A world with one node; ``plane``: as it is now."""
+    """A cluster with one node; ``plane``: as it is now."""
 
     plane: ControlPlane = field(repr=False)
 

@@ -34,7 +34,7 @@ def pod(policy: str = "Always", exit_codes: str = "0") -> Pod:
 
 
 def cluster_with_pod(of: Pod) -> ControlPlane:
-    """A world with this pod on its only node, whose kubelet has taken it on."""
+    """A cluster with this pod on its only node, whose kubelet has taken it on."""
     config = KubeConfig((example_node("n1", "zone-a"),), objects=(of,))
     return KUBE.step(KUBE.start(config), CatchUp(kubelet_process_name("n1"))).state
 
@@ -42,7 +42,7 @@ def cluster_with_pod(of: Pod) -> ControlPlane:
 def after_kubelet_sync(
     plane: ControlPlane, happens: type[FinishContainer | ContainerCrashes]
 ) -> ControlPlane:
-    """The world after it has happened, and the kubelet has looked."""
+    """The state after it has happened, and the kubelet has looked."""
     plane = KUBE.step(plane, happens("default/one")).state
     return KUBE.step(plane, CatchUp(kubelet_process_name("n1"))).state
 

@@ -1,4 +1,4 @@
-"""A group of members, told as stories: elections, replication, crashes, reads."""
+"""Scenarios of a Raft group: elections, replication, crashes, reads."""
 
 from collections.abc import Iterable
 

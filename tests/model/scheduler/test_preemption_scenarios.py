@@ -32,7 +32,7 @@ def after_actions(plane: ControlPlane, *actions: Action) -> ControlPlane:
 
 
 def cluster_after_preemption() -> ControlPlane:
-    """An important pod has come; the one that has to go for it was told to."""
+    """A high-priority pod has arrived, and its victim is being deleted."""
     work = (CatchUp(name) for name in ("deployment-controller", "replicaset-controller"))
     return after_actions(
         KUBE.start(FULL), Apply("Deployment default/db"), *work, CatchUp(SCHEDULER.name)

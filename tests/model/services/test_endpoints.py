@@ -1,4 +1,4 @@
-"""Which endpoints a node sends connections to (pkg/proxy/topology.go), told case by case."""
+"""Which endpoints a node sends connections to (pkg/proxy/topology.go), case by case."""
 
 from __future__ import annotations
 

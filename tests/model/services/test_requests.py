@@ -1,4 +1,4 @@
-"""Requests in a cluster, told step by step: who answers, and who does not."""
+"""Requests in a cluster, step by step: who answers, and who does not."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Requested, 
 
 
 class Cluster:
-    """A run told step by step."""
+    """A run driven step by step."""
 
     def __init__(self, config: NetworkConfig) -> None:
         self.state: ControlPlane = NETWORK.start(config)
@@ -66,7 +66,7 @@ def test_requests_fail_if_a_pod_stops_before_kube_proxy_syncs() -> None:
     port.catch_up("kubectl")
     kubelet = f"kubelet-{port.nodes_with_pods()[0]}"
     port.catch_up(kubelet)
-    assert port.ask(Ask("n1", "web.default:80")).fate == ANSWERED  # told to stop, and still there
+    assert port.ask(Ask("n1", "web.default:80")).fate == ANSWERED  # terminating, and still there
     port.do(StopContainer(pod))
     assert port.ask(Ask("n1", "web.default:80")).fate == REFUSED
     port.catch_up(kubelet)

@@ -1,4 +1,4 @@
-"""Real operators in the tank: their bugs are found, and they are the same each time."""
+"""Real operators in a simulation: their bugs are found, and they are the same each time."""
 
 import subprocess
 import sys
@@ -200,8 +200,8 @@ from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault
 load_extensions(["quorum.py"])
 hunted = OperatorHunt(OperatorProgram("hasty.py"), load_cluster_config(["."]))
 lagging = InjectedFault(WRITES, "POST /api/v1/namespaces/default/pods", 1, "elsewhere", 120)
-for oddities in ((), (lagging,)):
-    print(hunted.run(OperatorPlan(0, lifecycle_operations(hunted.full)[:2]), oddities).tank.broken)
+for faults in ((), (lagging,)):
+    print(hunted.run(OperatorPlan(0, lifecycle_operations(hunted.full)[:2]), faults).cluster.broken)
 """
 """For a process of its own: an invariant that is loaded stays."""
 

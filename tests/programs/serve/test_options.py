@@ -72,13 +72,13 @@ def test_a_suite_whose_manager_is_not_named_is_undecided(capfd):
 
 
 def test_an_allowed_host_is_served_and_no_other():
-    with serving(controllers="none", time="manual", allow_hosts=["Tank.test"]) as cluster:
-        assert status_code_of(cluster, "GET", MAPS, host="tank.TEST:8443") == 200
-        assert status_code_of(cluster, "GET", MAPS, host="a.tank.test") == 403
+    with serving(controllers="none", time="manual", allow_hosts=["Kube.test"]) as cluster:
+        assert status_code_of(cluster, "GET", MAPS, host="kube.TEST:8443") == 200
+        assert status_code_of(cluster, "GET", MAPS, host="a.kube.test") == 403
     assert cross_origin_refusal_reason(
-        {"host": "tank.test", "origin": "http://b.test"}, "http", ["tank.test"]
+        {"host": "kube.test", "origin": "http://b.test"}, "http", ["kube.test"]
     )
-    for name in ("", "*", "tank.test:80", "http://tank.test"):
+    for name in ("", "*", "kube.test:80", "http://kube.test"):
         with pytest.raises(BadInput, match="expected a host name"):
             parse_allowed_host(name)
 

@@ -1,4 +1,4 @@
-"""Scenes: what a world looks like as values; nothing is read back from a text."""
+"""Scenes: what a state looks like as values; nothing is read back from a text."""
 
 from attrs import frozen
 
@@ -72,7 +72,7 @@ def test_changes_list_modified_added_and_removed_lines() -> None:
 
 @frozen
 class Lift:
-    """A world of somebody who draws nothing."""
+    """A custom model that declares no view."""
 
     floor: int = 0
     doors_open: bool = False

@@ -11,13 +11,13 @@ from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 
 
 def search_problem(line: str, *invariants: Invariant) -> SearchProblem:
-    """The world and bounds of a command line, with these invariants."""
+    """The model and bounds of a command line, with these invariants."""
     model_name, *words = line.split()
     return build_search_problem(model_named(model_name), words, invariants)
 
 
 def problem_with_all_invariants(line: str) -> SearchProblem:
-    """With all that the world has."""
+    """With all invariants of the model."""
     every = invariants_for(model_named(line.split()[0]))
     return search_problem(line, *(inv for inv in every if inv.kind in SAFETY_KINDS))
 

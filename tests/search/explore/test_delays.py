@@ -32,7 +32,7 @@ def kube_invariant_named(name):
 
 @pytest.fixture
 def no_recovery_phase(monkeypatch):
-    """Skip the calm phase, which takes most of the time, where a test does not look at it."""
+    """Skip recovery, which takes most of the time, where a test does not look at it."""
     monkeypatch.setattr(search.Run, "settle", lambda run: ())
 
 

@@ -1,4 +1,4 @@
-"""A loop counts when it is fair and something is missing in it; then it is told, and replayed."""
+"""A fair loop in which a liveness invariant is violated is reported, and can be replayed."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Reductions leave no world out, and notice by themselves when they do not apply."""
+"""Reductions leave no state out, and notice by themselves when they do not apply."""
 
 from collections.abc import Generator, Iterator
 from itertools import permutations
@@ -39,7 +39,7 @@ COUNTS = {
     "raft members=2": (505, 255, 151, 78),
     "raft members=2 proposals=0 crash=1": (442, 226, 310, 160),
 }
-"""Worlds, orbits; and both again with confluence."""
+"""States, orbits; and both again with confluence."""
 
 
 @pytest.mark.slow

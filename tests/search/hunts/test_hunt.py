@@ -44,7 +44,7 @@ def test_the_same_seed_is_the_same_hunt() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["raft", "etcd"])
 def test_the_clean_model_holds(name: str) -> None:
-    """For a while; ``make hunt`` goes on for longer, in every world."""
+    """For a while; ``make hunt`` goes on for longer, in every model."""
     model = model_named(name)
     result = hunt(model, model.config(), invariants_for(model), budget=Budget(steps=2500), seed=3)
     assert result.traces == ()

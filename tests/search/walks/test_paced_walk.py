@@ -1,4 +1,4 @@
-"""Runs in which a world does its work, and is disturbed and held back at few points."""
+"""Runs in which a cluster makes progress, with only a few faults and delays."""
 
 from itertools import islice
 from random import Random

@@ -1,4 +1,4 @@
-"""Stories of a real control plane 1.34.3: the model shows the same, and a difference is told."""
+"""The model matches recordings of a real control plane 1.34.3, and differences are reported."""
 
 import json
 from pathlib import Path

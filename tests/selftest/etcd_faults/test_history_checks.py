@@ -29,7 +29,7 @@ def violated_guarantees(lines: list[HistoryLine]) -> list[str]:
 
 
 def test_fault_free_history_violates_no_guarantee() -> None:
-    assert violated_guarantees(recorded_history("calm")) == []
+    assert violated_guarantees(recorded_history("fault-free")) == []
 
 
 def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
@@ -70,7 +70,7 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
         lambda said: said.update(revision=10_000),
     ),
     "etcd_lease_never_expires_early": ("lease-granted", bool, lambda said: said.update(ttl=60)),
-    "etcd_lease_expires_on_time": ("calm", bool, lambda said: said.update(seconds=60)),
+    "etcd_lease_expires_on_time": ("fault-free", bool, lambda said: said.update(seconds=60)),
     "etcd_acknowledged_write_is_durable": (
         "written",
         bool,
@@ -94,7 +94,7 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
 @pytest.mark.parametrize("name", CORRUPTED)
 def test_one_corrupted_line_is_reported(name: str) -> None:
     kind, is_fit, corrupt = CORRUPTED[name]
-    lines = recorded_history("calm")
+    lines = recorded_history("fault-free")
     corrupt([said for _, said in entries_for_operation(lines, kind) if is_fit(said)][1])
     assert name in violated_guarantees(lines)
 

@@ -106,7 +106,7 @@ def _check_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
         if not foreign or is_deleting(obj) or controller_of(obj) is not None:
             continue
         if is_gitops_kind(obj.kind):
-            continue  # its finalizer is how Argo CD and Flux are told to prune
+            continue  # its finalizer makes Argo CD and Flux prune
         beside = [
             w
             for w in top_level_workloads(manifests)

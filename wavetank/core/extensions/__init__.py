@@ -6,7 +6,7 @@ the entry point group ``wavetank.invariants``. Its invariants register themselve
 it is spelled on the command line.
 
 The modules of this package validate extensions. ``wavetank.own`` registers them; it is outside
-because it needs the defects and the views, which are in a higher layer.
+because it needs the defects and the views, which are in a higher package.
 """
 
 from __future__ import annotations
@@ -372,6 +372,6 @@ def _lookup_declared_invariant(model: Model[Any], name: str) -> Invariant:
 
 
 def has_invariant(model_name: str, name: str) -> bool:
-    """Return whether the model named ``world`` has an invariant of this name."""
+    """Return whether the model named ``model_name`` has an invariant of this name."""
     model = model_named(model_name)
     return name in (*refinement_names(model), *(inv.name for inv in invariants_for(model, None)))

@@ -189,7 +189,7 @@ def check_controller(controller: Any, place: str) -> None:
 
 
 def check_model(model: Any, place: str) -> None:
-    """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
+    """Raise ``BadInput`` unless ``model`` is a model that the simulator can run."""
     if not isinstance(model, Model):
         raise BadInput(f"{place}: add_model: expected a Model, found {model!r}")
     if not isinstance(model.name, str) or not re.fullmatch(r"[\w-]+", model.name):

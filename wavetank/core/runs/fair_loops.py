@@ -1,4 +1,4 @@
-"""Checks a livelock given as an explicit fair loop, in a different order from the calm rounds.
+"""Checks a livelock given as an explicit fair loop, in a different order from that of recovery.
 
 An action of a fair round is *pending* while it is enabled. A loop is fair if no action stays
 pending throughout the loop without being taken (weak fairness: Lamport, Specifying Systems, section

@@ -88,7 +88,7 @@ DEFAULT_STEP_ORDER = StepOrder()
 class FairSchedule:
     """The schedule of one run, whose present state ``current`` returns.
 
-    To leave faults in place and to skip idle time, it must be told every step with :meth:`note`.
+    To leave faults in place and to skip idle time, it must see every step through :meth:`note`.
     """
 
     def __init__(

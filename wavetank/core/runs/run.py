@@ -114,10 +114,10 @@ def clear_initial_state_cache() -> None:
 class Run(Generic[W]):
     """A run in progress.
 
-    - ``world``, ``readings``, ``actions``: the current state, the checker's state, and the actions
+    - ``state``, ``readings``, ``actions``: the current state, the checker's state, and the actions
       so far.
     - ``findings``: the violations from the last step; empty while all invariants hold.
-    - ``calm``: the result of the recovery phase, once it has run.
+    - ``recovery``: the result of the recovery phase, once it has run.
     - ``inherited``: the number of actions copied from the run that this one resumes.
     - ``observed``: the observations from the last small step.
 
@@ -195,7 +195,7 @@ class Run(Generic[W]):
         self.checker, self.readings = checker, readings
 
     def reconfigure(self, config: Any, state: W) -> None:
-        """Continue in ``world``, the state to which the same actions lead under ``config``."""
+        """Continue in ``state``, the state to which the same actions lead under ``config``."""
         self.config, self.state = config, state
 
     def inherit(self, count: int) -> None:
@@ -286,7 +286,7 @@ class Run(Generic[W]):
         """Yield each point at which the last action, a schedule, reached new coverage targets.
 
         Each item is the run up to that point, and the targets. A target may hold only in the middle
-        of a schedule. ``world`` and ``readings`` are from before that action.
+        of a schedule. ``state`` and ``readings`` are from before that action.
         """
         prefix = Run.resume(self)
         action, taken, before = prefix.actions.pop(), self._small_steps, readings.unreached

@@ -40,7 +40,7 @@ class ShrinkAttempts(Generic[W]):
     tried.
 
     A prefix shared with the best run is not executed again, and neither is a candidate that has
-    already failed. If ``calm`` is set, each attempt ends with the recovery phase.
+    already failed. If ``recovers`` is set, each attempt ends with the recovery phase.
     """
 
     def __init__(

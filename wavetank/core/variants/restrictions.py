@@ -166,14 +166,14 @@ class Restrictions:
             config = _with_custom_faults(model, config, custom_limit)
         changes: dict[str, Any] = {}
         if self.max_user_operations is not None:
-            changes["wishes"] = _count("max_user_operations", self.max_user_operations)
+            changes["max_user_operations"] = _count("max_user_operations", self.max_user_operations)
         if self.user_operations is not None:
             names = self.user_operations
             names = parse_names(names) if isinstance(names, str) else names
             actions = tuple(sorted(set(map(operation_named, names))))
             changes["user_operations"] = actions
             if not set(RARE_OPERATIONS.values()).isdisjoint(actions):
-                changes["rare_wishes"] = True
+                changes["rare_user_operations"] = True
         if not changes and not self.start_converged:
             return config
         if cluster_config(config) is None:

@@ -121,7 +121,7 @@ class Release:
         return evolve(self, may_be_partial=True, unread=tuple(unread))
 
     def keeps_replicas_of(self, document: Document) -> bool:
-        """Return whether Argo CD is told to leave a workload's ``spec.replicas`` as it is."""
+        """Return whether Argo CD is configured to ignore a workload's ``spec.replicas``."""
         owner = self.owner
         if owner is None or "RespectIgnoreDifferences=true" not in owner.text:
             return False

@@ -65,7 +65,7 @@ class NotRendered(Exception):
 class Renderer:
     """The options and the cache of one command. Share it between the revisions of a repository.
 
-    ``on_environment`` is told when the check of one environment among several begins.
+    ``on_environment`` is called when the check of one environment among several begins.
     """
 
     def __init__(

@@ -24,15 +24,15 @@ from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.programs.serve.on_demand import SYSTEM_CLIENT_NAME
 
 MODEL_BY_SESSION_NAME = {"served": "kube", "served-full": "full"}
-"""The ``world`` argument of ``serving``, by the model name in a session's trace."""
+"""The ``model`` argument of ``serving``, by the model name in a session's trace."""
 
 
 @frozen
 class RecordedSession:
     """A recorded session.
 
-    - ``config``, ``world``: its cluster, as arguments for ``serving``.
-    - ``oddities``: the faults that were injected.
+    - ``config``, ``model``: its cluster, as arguments for ``serving``.
+    - ``faults``: the faults that were injected.
     - ``requests``: the requests that its clients sent.
     - ``fault_client``: the only client that got faults, or "".
     """

@@ -60,7 +60,7 @@ class ActionFilter:
 
 @frozen
 class StateBound:
-    """A bound outside the configuration: steps after which ``of(world) > most`` are not taken."""
+    """A bound outside the configuration: steps after which ``of(state) > most`` are not taken."""
 
     name: str
     most: int
@@ -71,7 +71,7 @@ class StateBound:
 class SearchProblem:
     """A search problem.
 
-    - ``layer``, ``config``: the model and its configuration.
+    - ``model``, ``config``: the model and its configuration.
     - ``invariants``: the invariants to check.
     - ``without``: names of the action types to exclude.
     - ``some``: filters that narrow an action type.

@@ -24,7 +24,7 @@ from wavetank.search.explore.symmetry import (
 
 @frozen(slots=False)
 class SearchState:
-    """A search state: the model state ``world`` and the values of ``monitors`` and ``ghosts``."""
+    """A search state: the model's ``state`` and the values of ``monitors`` and ``ghosts``."""
 
     state: Any
     monitors: NamedValues

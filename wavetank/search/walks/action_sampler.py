@@ -57,7 +57,7 @@ class ActionSampler(Generic[W]):
         self._listed: dict[int, tuple[int, list[Action]]] = {}
 
     def begin(self, state: W) -> None:
-        """Start a walk at ``world``, excluding the kinds that are no longer allowed there."""
+        """Start a walk at ``state``, excluding the kinds that are no longer allowed there."""
         rows = zip(self._rows, self._given, strict=True)
         self._weights = [weight if row.allowed(state) else 0 for row, weight in rows]
         self._sums, self._state = list(accumulate(self._weights)) or [0], None

@@ -45,7 +45,7 @@ REPAIR_DELAY_PROBABILITY = 0.6
 """Probability that a recovery step (a restart, a link that heals) is delayed."""
 
 MAX_CACHED_ROUNDS = 64
-"""Number of distinct calm rounds whose division into work and repairs is cached."""
+"""Number of distinct recovery rounds whose division into work and repairs is cached."""
 
 _WorkItem: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
 """A number that equal actions share, the action, its rule and its actor."""
@@ -110,7 +110,7 @@ class ActionClassifier(Generic[W]):
         self._last: tuple[list[Action], _WorkItems, _WorkItems] = [], [], []
 
     def work_of_round(self, state: W) -> tuple[_WorkItems, _WorkItems]:
-        """Return the work of one calm round: the distinct common actions, and the repairs."""
+        """Return the work of one recovery round: the distinct common actions, and the repairs."""
         actions = self._model.recovery(state)
         known = self._rounds.get(id(actions))  # a model may return the same tuple again
         if known is None:
@@ -236,7 +236,7 @@ class DelayScheduler(Generic[W]):
                 return
 
     def _round(self) -> tuple[_WorkItems, _WorkItems]:
-        """Return the work of one calm round, with the common actions in this run's order."""
+        """Return the work of one recovery round, with the common actions in this run's order."""
         usual, repairs = self._roles.work_of_round(self.run.state)
         if (priorities := self._priorities) is not None:
             chance = self._random.random

@@ -69,7 +69,7 @@ RELEASE_PROBABILITIES = (0.0, 0.7, 1.0)
 """Choices per pause for the probability of releasing a lane before the next disturbance."""
 
 FAIR_ROUND_COUNTS = (1, 1, 1, 2, 2, 7)
-"""Choices for the number of calm rounds by which time advances fairly."""
+"""Choices for the number of recovery rounds by which time advances fairly."""
 
 FAIR_TIME_PROBABILITY = 0.4
 """Probability that time advances in fair rounds instead of in one jump."""
@@ -91,7 +91,7 @@ class PacedWalk(Generic[W]):
     """An endless iterable of runs from ``start``, each stopped at its end or its first finding.
 
     The runs share the coverage targets in ``pool`` with other walks, and get a recovery where it
-    may reveal a violation. ``rounds`` is the number of calm rounds before the initial state counts
+    may reveal a violation. ``rounds`` is the number of recovery rounds before the initial state counts
     as converged.
     """
 

@@ -82,7 +82,7 @@ class RunPool(Generic[W]):
     def keep_last(self, run: Run[W], state: W, readings: CheckerState) -> None:
         """Store the run for each coverage target that its last action newly reached.
 
-        ``world`` and ``readings`` are from before that action.
+        ``state`` and ``readings`` are from before that action.
         """
         visits = RESUME_VISIT_WEIGHT if run.inherited else 1
         if isinstance(run.model.rule_of(run.actions[-1]), Rule):

@@ -17,7 +17,7 @@ class MutationTestRequest:
     - ``seed``: the seed for all randomness.
     - ``recordings``: the recording files.
     - ``tests``: the test files; empty for those that import the mutated file.
-    - ``worlds``: the models in which the invariants are checked.
+    - ``models``: the models in which the invariants are checked.
     """
 
     judge: str

@@ -56,7 +56,7 @@ def _replay_enabled_actions(
     model_name: str, config: Any, actions: tuple[Action, ...], recovers: bool = True
 ) -> str:
     """Run the actions that are enabled. If one is not, the recovery phase runs even without
-    ``calm``.
+    ``recovers``.
     """
     run = Run(model_named(model_name), config, checker_for_model(model_name))
     if (

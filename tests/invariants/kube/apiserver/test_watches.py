@@ -19,7 +19,7 @@ PODS = "scheduler/Pod"
 
 
 def state_with_undelivered_pods() -> ControlPlane:
-    """Three pods, of which the scheduler has not been told."""
+    """Three pods, of which the scheduler has not been notified."""
     plane = KUBE.start(KubeConfig())
     for name in ("deployment-controller", "replicaset-controller"):
         plane = KUBE.step(plane, CatchUp(name)).state
@@ -32,7 +32,7 @@ BEFORE = state_with_undelivered_pods()
 
 
 def with_watch_position(plane: ControlPlane, position: int) -> ControlPlane:
-    """The world in which the scheduler has come as far with its pods."""
+    """The state in which the scheduler has come as far with its pods."""
     informer = evolve(plane.informers["Pod"]["scheduler"], position=position)
     watching = plane.informers["Pod"].set("scheduler", informer)
     return evolve(plane, informers=plane.informers.set("Pod", watching))

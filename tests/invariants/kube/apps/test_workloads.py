@@ -1,7 +1,7 @@
 """Each invariant of Deployments, ReplicaSets, StatefulSets and DaemonSets can be violated.
 
 A controller is run by hand, as it is and with one of its decisions made wrongly; the monitors are
-told what it has seen and asked.
+given what it has seen and asked.
 """
 
 from __future__ import annotations

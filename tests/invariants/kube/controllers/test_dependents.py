@@ -256,7 +256,7 @@ def test_revisions_in_use_are_not_deleted() -> None:
 
 
 def test_convergence_invariants_fail_until_work_is_done() -> None:
-    """In a world that has just begun nothing is done yet, and all is after some rounds."""
+    """Nothing is done in the initial state, and everything is after a few rounds."""
     asked = JobSpec(backoff_limit=0)
     fails = batch_job(asked, "fails")
     template = evolve(

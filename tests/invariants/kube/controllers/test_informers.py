@@ -21,7 +21,7 @@ POD = key_of(BEFORE.objects("Pod")[0])
 
 
 def notification_violations(before: object, action: Action, *expected: Notified) -> list[str]:
-    """All that is said of a step in which just this was told; of what really was, for nothing."""
+    """Return the violations of a step with only these notifications, ignoring the real ones."""
     moved: Transition = KUBE.step(before, action)
     seen = expected or tuple(each for each in moved.observed if isinstance(each, Notified))
     assert seen
@@ -29,7 +29,7 @@ def notification_violations(before: object, action: Action, *expected: Notified)
 
 
 def notification_in(before: object, action: Action) -> Notified:
-    """What the handlers are told in this step."""
+    """Return the notifications that the handlers receive in this step."""
     (seen,) = (e for e in KUBE.step(before, action).observed if isinstance(e, Notified))
     return seen
 

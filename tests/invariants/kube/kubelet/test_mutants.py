@@ -32,22 +32,22 @@ from wavetank.model.kubelet import (
 )
 from wavetank.model.machines.commands import KillPod
 
-WISHES: dict[str, dict[int, Action]] = {
+USER_OPERATIONS: dict[str, dict[int, Action]] = {
     "container_lifecycle": {14: DeletePod("default/web"), 15: DeletePod("default/leak")},
     "pod_completion": {3: DeletePod("default/other")},
     "missing_pod_dependencies": {2: Apply("ConfigMap default/site#2"), 5: DeletePod("default/db")},
     "node_pressure": {8: Apply("Pod default/asks"), 12: Apply("Pod default/light")},
 }
-"""What users do in each of the worlds, and after how many turns."""
+"""The user operations of each variant, by the number of turns before them."""
 
 TURNS = 20
 
 
 def violations_in_fair_run(variant: str, *names: str) -> set[str]:
-    """Which invariants break in a world in which everybody does his work at once."""
+    """Return the invariants that are violated under a fair schedule without delays."""
     asked = [each for each in invariants_for(KUBE) if not names or each.name in names]
     run = Run(KUBE, VARIANTS[variant], Checker.of(KUBE, asked))
-    for action in _fair_actions(run, WISHES[variant]):
+    for action in _fair_actions(run, USER_OPERATIONS[variant]):
         if run.try_step(action) and run.findings:
             break
     findings = run.findings or (run.settle() if variant == "missing_pod_dependencies" else ())

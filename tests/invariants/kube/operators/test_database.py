@@ -39,7 +39,7 @@ OURS = f"{DATABASE_KIND} default/db"
 
 
 def converged_state(*actions: Action, config: KubeConfig | None = None) -> ControlPlane:
-    """The world after these actions, each given time to have its effects."""
+    """The state after these actions, each given time to have its effects."""
     plane = KUBE.start(config or defect_named("A13").config)
     for action in (None, *actions):
         plane = plane if action is None else KUBE.step(plane, action).state

@@ -1,8 +1,8 @@
-"""The worlds that the contract is asked of: those of random walks, of every layer and of a user's.
+"""The states in which the contract is checked: random walks of built-in and custom models.
 
-``random_states(layer, config)`` goes a few hundred random steps and gives the worlds on the way.
-A world of your own is asked too, when pytest has loaded it:
-``pytest tests/model/assembled/contract --tank-invariants your_world.py``.
+``random_states(model, config)`` takes a few hundred random steps and returns the states visited.
+A custom model is checked too, once pytest has loaded it:
+``pytest tests/model/assembled/contract --tank-with your_model.py``.
 """
 
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ from wavetank.model.interface import Model
 from wavetank.search.walks.action_sampler import ActionSampler
 from wavetank.search.walks.random_walk import draw_swarm_weights
 
-LAYERS: dict[str, Model[Any]] = {name: model_named(name) for name in huntable_model_names()}
+MODELS: dict[str, Model[Any]] = {name: model_named(name) for name in huntable_model_names()}
 
 
 def random_states(
@@ -27,9 +27,9 @@ def random_states(
     length: int = 60,
     every: int = 10,
 ) -> Iterator[Any]:
-    """The start, and the world after every so many steps of some random walks.
+    """The initial state, and the state after every so many steps of some random walks.
 
-    ``config``: the layer's default when None.
+    ``config``: the model's default when None.
     """
     random = Random(seed)
     start = model.start(model.config() if config is None else config)

@@ -30,9 +30,9 @@ PINNED = Path(__file__).with_name("reachable.json")
 class ExplorationStats:
     """How far a search went.
 
-    ``states``: different worlds, the initial one included; ``transitions``: pairs of a world and an
-    action that is enabled in it, of all worlds that were expanded; ``depth``: steps to the last
-    new world; ``complete``: whether there are no more worlds than these.
+    ``states``: distinct states, the initial one included; ``transitions``: pairs of a state and an
+    action that is enabled in it, of all states that were expanded; ``depth``: steps to the last
+    new state; ``complete``: whether there are no more states than these.
     """
 
     states: int
@@ -43,10 +43,10 @@ class ExplorationStats:
 
 @frozen
 class SmallConfig:
-    """A small configuration of a layer.
+    """A small configuration of a model.
 
     ``without``: actions that are left out, by name, because they are never exhausted. ``depth``:
-    worlds that are more steps away are not looked at; None for all.
+    states that are more steps away are not looked at; None for all.
     """
 
     model: Model[Any]
@@ -56,7 +56,7 @@ class SmallConfig:
 
 
 def explore(small: SmallConfig) -> ExplorationStats:
-    """Every world that the configuration can come to by single steps, schedules left out."""
+    """Visit every state that the configuration can reach by single steps, without schedules."""
     rules = [
         rule
         for rule in small.model.rules
@@ -117,9 +117,9 @@ SMALL: Mapping[str, SmallConfig] = {
     "full: one member": _small_config("full", FullConfig(ONE_NODE, evolve(QUIET, members=1))),
     "full: three members": _small_config("full", FullConfig(ONE_NODE, evolve(QUIET, members=3)), 6),
 }
-"""What is counted: at least two of each layer that we ship, in seconds altogether.
+"""The configurations to count: at least two per built-in model, a few seconds in total.
 
-A layer of your own can be counted, too: put a small configuration of it here.
+A model of your own can be counted, too: put a small configuration of it here.
 """
 
 

@@ -1,7 +1,7 @@
-"""Worlds of one shape go on alike: what makes a shape that comes again the proof of a livelock.
+"""States with one canonical form behave alike, so a repeated form proves a livelock.
 
-Two ways to have two worlds of one shape: a world and its *twin*, the same with other terms, uids,
-revisions and times; and two worlds that random walks, and fair rounds after them, come to. (Among
+There are two sources of such pairs: a state and its *twin*, the same with other terms, uids,
+revisions and times; and two states that random walks, and fair rounds after them, come to. (Among
 the latter two can part when pods are deleted whose ages are compared in powers of two, as
 ``model/cluster/canonical_form.py`` says; those of this seed do not.)
 """
@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.model.assembled.contract.models import LAYERS, random_states
+from tests.model.assembled.contract.models import MODELS, random_states
 from tests.model.assembled.contract.twins import twin_of
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
@@ -22,12 +22,12 @@ from wavetank.model.interface import Model
 ROUNDS = 12
 
 FEWER = {"kube": 2, "network": 3, "full": 3}
-"""Where a round takes ten times as long as one of Raft, fewer worlds go on."""
+"""Where a round takes ten times as long as one of Raft, fewer states go on."""
 
 
-@pytest.fixture(params=LAYERS)
+@pytest.fixture(params=MODELS)
 def model(request: pytest.FixtureRequest) -> Model[Any]:
-    return LAYERS[request.param]
+    return MODELS[request.param]
 
 
 def fair_rounds(model: Model[Any], state: Any) -> Iterator[Any]:

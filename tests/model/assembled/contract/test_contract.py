@@ -1,6 +1,6 @@
-"""What every layer promises to those who drive it, a user's own layer included.
+"""The contract that every model, including a custom one, offers to its drivers.
 
-The layers are in ``tests/model/assembled/contract/models.py``. Each property is checked in the
+The models are in ``tests/model/assembled/contract/models.py``. Each property is checked in the
 states that some random walks reach.
 """
 
@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from attrs import fields, frozen
 
-from tests.model.assembled.contract.models import LAYERS, cached_random_states, random_states
+from tests.model.assembled.contract.models import MODELS, cached_random_states, random_states
 from wavetank.model.digest import digest
 from wavetank.model.domains import UnboundedDomain
 from wavetank.model.faults import Faults, fault_rule
@@ -29,9 +29,9 @@ from wavetank.model.interface import (
 )
 
 
-@pytest.fixture(params=LAYERS)
+@pytest.fixture(params=MODELS)
 def model(request: pytest.FixtureRequest) -> Model[Any]:
-    return LAYERS[request.param]
+    return MODELS[request.param]
 
 
 def test_every_kind_of_action_has_a_name_of_its_own(model: Model[Any]) -> None:
@@ -132,7 +132,7 @@ def test_schedule_consists_of_enabled_steps(model: Model[Any]) -> None:
                 assert model.step(state, action) == Transition(end, tuple(observed))
 
 
-# A layer that breaks the contract.
+# A model that breaks the contract.
 
 
 @frozen

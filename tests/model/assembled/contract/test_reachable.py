@@ -58,7 +58,7 @@ LOCK: Model[tuple[int, ...]] = Model(
     components=(Component("lock", lambda wheels: wheels),),
     recovery=lambda wheels: (),
 )
-"""A world of your own: three wheels, with three, four and five places."""
+"""A custom model: three wheels, with three, four and five places."""
 
 
 def test_custom_model_states_are_counted() -> None:

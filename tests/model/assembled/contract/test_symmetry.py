@@ -1,6 +1,6 @@
 """No member of a group is special: under other names everything goes on alike, by other names.
 
-A world whose members are renamed steps to the renamed world under the renamed action. That holds
+A state whose members are renamed steps to the renamed state under the renamed action. That holds
 only if every place where a member's id stands says so (``model/semantic_types.py``), which is what
 this asks. Two things are by name: how long a node waits before it stands for election, which stands
 for a draw (each other outcome of it is the action ``time_out``), so no clock ticks here; and in
@@ -37,7 +37,7 @@ CONFIGS = {
 }
 STEPS = 150
 LOOK_EVERY = 25
-"""To rename a world takes as long as some fifty steps."""
+"""Renaming a state takes as long as about fifty steps."""
 
 
 def sorted_by_target(messages: tuple[Message, ...]) -> tuple[Message, ...]:
@@ -54,7 +54,7 @@ def _normalize_member(member: Member) -> Member:
 
 
 def without_id_dependent_fields(state: Any) -> Any:
-    """The world without what is by name."""
+    """The state without what is by name."""
     if isinstance(state, EtcdState):
         return evolve(state, group=without_id_dependent_fields(state.group))
     assert isinstance(state, RaftGroup)
@@ -64,7 +64,7 @@ def without_id_dependent_fields(state: Any) -> Any:
 
 
 def comparable_observations(observed: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Of an input the message: the nodes are compared with the worlds."""
+    """Of an input the message: the nodes are compared with the states."""
     return tuple(seen.given if isinstance(seen, Handled) else seen for seen in observed)
 
 

@@ -1,23 +1,23 @@
-"""Whatever a layer can do, a trace file can say, and is read back as the same."""
+"""Every action of a model can be written to a trace file and read back unchanged."""
 
 from typing import Any
 
 import pytest
 
-from tests.model.assembled.contract.models import LAYERS, cached_random_states
+from tests.model.assembled.contract.models import MODELS, cached_random_states
 from wavetank.core.extensions import invariants_for
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.interface import Action, Model
 
 
-@pytest.fixture(params=LAYERS)
+@pytest.fixture(params=MODELS)
 def model(request: pytest.FixtureRequest) -> Model[Any]:
-    return LAYERS[request.param]
+    return MODELS[request.param]
 
 
 def sample_actions_per_kind(model: Model[Any]) -> tuple[Action, ...]:
-    """The first two enabled actions of each kind, of every world on the way of random walks."""
+    """The first two enabled actions of each kind, in every state visited by random walks."""
     found: dict[str, list[Action]] = {}
     for state in cached_random_states(model):
         for rule in model.rules:

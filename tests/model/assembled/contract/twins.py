@@ -1,4 +1,4 @@
-"""A world's twin: the same with other terms, uids, revisions and times, where only order counts."""
+"""A state's twin: the same with other terms, uids, revisions and times, where only order counts."""
 
 import re
 from collections.abc import Callable
@@ -39,7 +39,7 @@ Renaming = dict[Any, Callable[[Any], Any]]
 
 
 def twin_of(model: Model[Any], state: Any) -> Any:
-    """The twin of a world of this layer; the world itself where none is known.
+    """The twin of a state of this model, or the state itself if none is known.
 
     Time 0 stands for no time, so a control plane of that moment has none.
     """

@@ -46,7 +46,7 @@ DEPLOYMENTS = "deployment-controller"
 
 
 class ClusterDriver:
-    """A run told step by step: ``do`` takes actions, ``seen`` has what was observed."""
+    """A run driven step by step: ``do`` takes actions, ``seen`` has what was observed."""
 
     def __init__(self, config: FullConfig) -> None:
         self.state: FullState = FULL.start(config)

@@ -61,7 +61,7 @@ def test_reconnect_to_another_api_server_leaves_no_handler_behind() -> None:
 
 
 def test_api_server_abandons_its_pending_list_after_a_new_watch() -> None:
-    """That list may be older than what the new watch has told by the time it comes."""
+    """That list may be older than what the new watch has delivered by the time it comes."""
     run = run_with_five_pods_four_slots(members=2)
     listing = evolve(run.state, plane=start_etcd_list(run.state.plane, "api-2").state)
     assert listing.etcd.client("api-2").calls

@@ -18,7 +18,7 @@ from wavetank.search.walks.action_sampler import ActionSampler
 def small_steps(
     model: Model[Any], seed: int, draws: int
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
-    """The small steps of a random walk and of a fair round after it, each with the world before."""
+    """The small steps of a random walk and of a fair round after it, each with the state before."""
     random, state = Random(seed), model.start(model.config())
     sampler = ActionSampler(model)
 

@@ -32,12 +32,12 @@ def manifest(kind: str, api_version: str = "v1", **body: Any) -> KubeObject:
 
 
 def cluster_after_rounds(number: int, *objects: KubeObject) -> ControlPlane:
-    """The world of these objects after fair rounds."""
+    """The state of these objects after fair rounds."""
     return run_fair_rounds(MODEL.start(KubeConfig(objects=objects)), number)
 
 
 def run_fair_rounds(plane: ControlPlane, number: int) -> ControlPlane:
-    """The world after so many fair rounds."""
+    """The state after so many fair rounds."""
     for _ in range(number):
         plane = run_fair_round(MODEL, plane)
     return plane

@@ -1,4 +1,4 @@
-"""The kube layer as a whole: deterministic, sound shortcuts, survives anything, calms down."""
+"""The kube model as a whole: it is deterministic, its shortcuts are sound, and it recovers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ CONFIG = evolve(
 
 
 def walk(seed: int, draws: float = 400):
-    """Worlds of a random walk, each with the action that is about to be taken."""
+    """States of a random walk, each with the action that is about to be taken."""
     random, sampler = Random(seed), ActionSampler(KUBE)
     state = KUBE.start(CONFIG)
     while True:
@@ -62,9 +62,9 @@ def test_optimized_enabled_matches_the_generic_implementation(seed: int) -> None
 def test_same_actions_give_the_same_state_for_any_hash_seed() -> None:
     code = (
         "import sys; sys.path.insert(0, 'tests/model/assembled/kube')\n"
-        "from test_kube_layer import walk\n"
+        "from test_kube_model import walk\n"
         "from wavetank.model.digest import digest\n"
-        "print([digest(world) for world, _ in walk(5)][-1])"
+        "print([digest(state) for state, _ in walk(5)][-1])"
     )
     digests = {
         subprocess.run(

@@ -124,7 +124,7 @@ def test_leaders_are_elected_over_a_replicated_etcd_too() -> None:
 
 
 def state_with_two_leaders(response_delay: int) -> ControlPlane:
-    """A world in which the second process leads beside the first, whose answer was so slow."""
+    """A state in which the second process leads beside the first, whose answer was so slow."""
     first, second = SETTLED.processes[FIRST], SETTLED.processes[SECOND]
     assert first.candidacy is not None and second.candidacy is not None
     slow = evolve(first.candidacy, tried=first.candidacy.observed - response_delay)

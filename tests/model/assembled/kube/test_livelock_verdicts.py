@@ -1,4 +1,4 @@
-"""What the calm says at the end of stories that once were called a livelock and are none.
+"""The result of recovery in scenarios that resemble a livelock but are not one.
 
 In each, for one or two fair rounds, nothing changes but what a shape written by hand had left out:
 the endpoints of a slice, the data of a ConfigMap, a cache, an event that is under way.
@@ -47,7 +47,7 @@ def catch_up_actions(*processes: str) -> list[Action]:
 
 
 def test_the_endpoints_follow_a_round_later_than_the_pods() -> None:
-    """The default world, without any fault."""
+    """The default cluster, without any fault."""
     verdict = recovery_after_actions(
         KubeConfig(),
         [

@@ -1,4 +1,4 @@
-"""The calm waits for a rollout as long as it rightly takes, and no longer for one that hangs."""
+"""Recovery waits as long as a slow rollout needs, and no longer for one that is stuck."""
 
 from typing import Any
 
@@ -84,7 +84,7 @@ def test_the_bound_grows_with_the_batches_of_a_rollout(replicas: int) -> None:
 
 
 def test_recovery_waits_at_most_one_hour() -> None:
-    """However long its pods have to be ready, no calm becomes endless."""
+    """However long its pods have to be ready, the recovery phase stays bounded."""
     endless = slow_deployment(3, 2_000_000_000)
     assert rollout_rounds(endless) > MAX_ROLLOUT_ROUNDS
     assert run_recovery(state_with_rollout_started(endless)).verdict == "reached"

@@ -36,7 +36,7 @@ SILENCE = (
 def state_and_reconcile_notes(
     config: KubeConfig, *actions: Action
 ) -> tuple[ControlPlane, list[str]]:
-    """The world after these actions, and what the controller has come to at each key."""
+    """The state after these actions, and what the controller has come to at each key."""
     plane, notes = KUBE.start(config), []
     for action in actions:
         moved = KUBE.step(plane, action)

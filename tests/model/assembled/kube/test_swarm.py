@@ -1,4 +1,4 @@
-"""Worlds that are drawn: the API server takes their objects, and a trace can hold them."""
+"""Random configurations: the API server accepts their objects, and a trace can store them."""
 
 from random import Random
 

@@ -138,7 +138,7 @@ def test_synchronous_disk_applies_committed_entries_at_once() -> None:
     ],
 )
 def test_crash_loses_pending_disk_writes(synced: int, kept: str, left: list[str]) -> None:
-    """At most the write that it is at can be there although nobody was told."""
+    """Only the write in progress can be durable without having been acknowledged."""
     group = after_actions(
         group_with_async_disks(), Propose(1), Propose(1), *(Sync(1) for _ in range(synced))
     )
@@ -154,7 +154,7 @@ def test_crash_loses_disk_responses_but_not_synced_writes() -> None:
 
 
 def test_disk_response_for_overwritten_entries_is_ignored() -> None:
-    """The disk of follower 2 has told of v1; by then its node has another entry in that place."""
+    """Follower 2's disk acknowledges v1 after its node has replaced that entry with another."""
     group = after_actions(
         deliver_all(after_actions(group_with_async_disks(), Propose(1)), 1, 2), Sync(2)
     )

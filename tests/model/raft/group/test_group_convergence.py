@@ -1,4 +1,4 @@
-"""However a group is set up, and whatever has happened to it: in the calm it comes to one end."""
+"""A group converges in the recovery phase, whatever its configuration and earlier faults."""
 
 from typing import Any
 
@@ -79,7 +79,7 @@ def start_checked_group(**config: Any) -> tuple[Checker[RaftGroup], Any, RaftGro
 
 
 def recovery_verdict_after(config: dict[str, Any], *actions: Action) -> Any:
-    """What the calm shows after these actions, of which those not enabled are passed over.
+    """What recovery shows after these actions, of which those not enabled are passed over.
 
     Every invariant is asked after every step, as a driver does.
     """

@@ -214,7 +214,7 @@ def test_leader_waits_forever_without_a_snapshot_report() -> None:
     assert progress(group, 1, 3).state is ProgressState.SNAPSHOT
     assert memory(group, 3).state == ()
     assert memory(after_fair_rounds(group, rounds=2), 3).state == ("v1", "v2"), (
-        "the calm reports it"
+        "the recovery phase reports it"
     )
 
 

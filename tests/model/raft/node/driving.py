@@ -1,4 +1,4 @@
-"""One node, stepped by hand: started, elected, told things, and its notes read."""
+"""Steps one node by hand: starts it, elects it, delivers messages and reads its log records."""
 
 from __future__ import annotations
 

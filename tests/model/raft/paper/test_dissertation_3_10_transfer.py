@@ -52,7 +52,7 @@ def test_3_10_step_2_target_is_caught_up_first() -> None:
     made.receives(transfer_leader_message(2))
     assert made.node.transferee == 2
     sent = made.receives(heartbeat_response(2, 2))
-    assert [m.type for m in sent] == [MessageType.APP], "it is not told before it has everything"
+    assert [m.type for m in sent] == [MessageType.APP], "no MsgTimeoutNow until it catches up"
 
 
 def test_3_10_step_2_missing_entries_are_sent_to_the_target_at_once() -> None:
@@ -136,7 +136,7 @@ def test_3_10_transfer_is_aborted_after_an_election_timeout() -> None:
 
 
 def test_3_10_repeated_request_does_not_extend_the_transfer() -> None:
-    """Dissertation, 3.10 (etcd): a second wish for the same target is ignored."""
+    """Dissertation, 3.10 (etcd): a second request for the same target is ignored."""
     made = transferring_leader()
     made.ticks(6)
     assert made.receives(transfer_leader_message(2)) == []
@@ -144,7 +144,7 @@ def test_3_10_repeated_request_does_not_extend_the_transfer() -> None:
 
 
 def test_3_10_new_target_replaces_the_first() -> None:
-    """Dissertation, 3.10 (etcd): the last wish counts."""
+    """Dissertation, 3.10 (etcd): the last request counts."""
     made = transferring_leader()
     made.receives(ack(3, 2, 4))
     sent = made.receives(transfer_leader_message(3))

@@ -89,7 +89,7 @@ def test_4_2_3_server_with_a_higher_term_can_rejoin() -> None:
 
 
 def test_4_2_3_a_removed_server_does_not_disturb_the_others() -> None:
-    """Dissertation, 4.2.3: it was not told, it stands again and again, and nobody listens."""
+    """Dissertation, 4.2.3: unaware of its removal, it keeps campaigning and is ignored."""
     group = Group({id: disk_with_terms((1,)) for id in (1, 2, 3)}, check_quorum=True)
     group.elect(1)
     group.sends(group[1].changes(conf_change((REMOVE, 3))))

@@ -66,7 +66,7 @@ def test_figure_2_leaders_begin_with_a_whole_heartbeat_interval() -> None:
 
 
 def test_figure_2_leaders_do_not_time_out() -> None:
-    """Figure 2, leaders: a leader does not stand for election, nor when it is told to."""
+    """Figure 2, leaders: a leader does not stand for election, even on request."""
     made = leader(disk_with_terms((1,)))
     made.ticks(50)
     made.receives(CAMPAIGN)
@@ -196,7 +196,7 @@ def test_figure_2_leaders_heartbeats_carry_commit_not_applied_index() -> None:
 
 
 def test_figure_2_leaders_resend_commit_index_after_a_capped_heartbeat() -> None:
-    """Figure 2, leaders (etcd): what was told last counts, and that was less than is committed."""
+    """Figure 2, leaders (etcd): the commit index last sent counts, and it is behind the leader's."""
     made = leader_acked_by(2, 3, of=disk_with_terms((1,)))
     made.proposes("x")
     made.receives(ack(2, 2, 3))

@@ -140,7 +140,7 @@ def test_5_3_commit_index_is_sent_to_a_follower_once() -> None:
 
 
 def test_5_3_paused_follower_gets_the_commit_index_after_its_ack() -> None:
-    """Section 5.3: one that was paused when the commit index moved is told when it answers."""
+    """Section 5.3: a follower paused when the commit index moved learns it when it responds."""
     made = leader_acked_by(2, of=disk_with_terms((1, 1)))
     assert made.node.commit == 3
     sent = messages_to(3, made.receives(ack(3, 2, 3)))

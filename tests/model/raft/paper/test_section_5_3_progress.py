@@ -71,7 +71,7 @@ def test_5_3_inflights_are_limited_by_count_and_bytes(
 def test_5_3_commit_index_is_sent_only_if_it_can_advance_the_follower(
     commit: int, sent: int, following: int, learns: bool
 ) -> None:
-    """Section 5.3 (etcd): greater than what it was told, and what it was told is not all it has."""
+    """Section 5.3 (etcd): above the commit index last sent, which is below its last entry."""
     assert evolve(PROBING, sent_commit=sent, next=following).can_bump_commit(commit) is learns
 
 
@@ -133,7 +133,7 @@ def test_5_3_a_refused_probe_goes_back_to_the_hint_and_not_beyond_match(
 
 
 def test_5_3_rejection_never_raises_the_sent_commit_index() -> None:
-    """Section 5.3 (etcd): what the follower was told of commits is capped, not raised."""
+    """Section 5.3 (etcd): the commit index last sent to the follower is capped, not raised."""
     low = evolve(PROBING, sent_commit=1)
     for progress in (
         maybe_decrease_to(low, 5, 3),
@@ -187,7 +187,7 @@ def test_5_3_replicating_starts_after_match_index() -> None:
 
 
 def test_7_sending_a_snapshot_clears_inflights() -> None:
-    """Section 7 (etcd): what follows it is sent next, and all it covers is told as committed."""
+    """Section 7 (etcd): what follows it is sent next, and its index counts as the commit sent."""
     assert become_snapshot(REPLICATING, 12) == evolve(
         REPLICATING,
         state=ProgressState.SNAPSHOT,

@@ -94,9 +94,9 @@ def get_watch(cluster: Cluster) -> None:
 
 @client_operation("kubectl", "describe")
 def describe(cluster: Cluster) -> None:
-    create_ready_deployment(cluster, "told", 2)
+    create_ready_deployment(cluster, "described", 2)
     assert "2 desired | 2 updated | 2 total | 2 available" in kubectl(
-        cluster, "describe deployment told"
+        cluster, "describe deployment described"
     )
 
 

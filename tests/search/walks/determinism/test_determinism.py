@@ -1,6 +1,6 @@
 """The same actions give the same states: across processes, hash seeds and Python versions.
 
-A fixed random walk of each layer ends in a pinned state. A change of the model changes the
+A fixed random walk of each model ends in a pinned state. A change of the model changes the
 digests; then look at the difference, and pin them anew with
 ``python tests/search/walks/determinism/walk.py``.
 """

@@ -1,4 +1,4 @@
-"""Prints the digest of the state that a fixed random walk of each layer ends in."""
+"""Prints the digest of the state that a fixed random walk of each model ends in."""
 
 import json
 from random import Random
@@ -12,7 +12,7 @@ EPISODES = 6
 
 
 def final_state_digests(name: str) -> list[str]:
-    """The digests of the worlds at the end of the first few episodes of seed 0."""
+    """The digests of the states at the end of the first few episodes of seed 0."""
     model = model_named(name)
     walks = generate_episodes(model, model.config(), Checker.of(model, ()), Random(0))
     return [digest(next(walks).state) for _ in range(EPISODES)]

@@ -1,4 +1,4 @@
-# JSON patches, merge patches and strategic merge patches; how bodies are read and objects told.
+# JSON patches, merge patches and strategic merge patches; how bodies are read and objects returned.
 
 parts:
   - &ops json-patch+json

@@ -410,7 +410,7 @@ def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["R2", "R3"])
 def test_write_lost_in_a_crash_is_detected(name: str) -> None:
-    """It is told where the node starts without it, or where it arrives though it was undone."""
+    """It is reported where the node starts without it, or where it arrives though it was undone."""
     reported = {"InitState", "BecomeFollower"}
     late = {"ReceiveRequestVoteResponse", "ReceiveAppendEntriesResponse"}
     names: list[str] = []

@@ -47,7 +47,7 @@ class MemberStateSetStep(NamedTuple):
 
     - ``bundle``: the resulting bundle.
     - ``untold``: the pending observations of the states that take the step.
-    - ``told``: their common prefix, which is passed to the monitors now.
+    - ``notified``: their common prefix, which is passed to the monitors now.
     - ``label``, ``open``, ``is_broken``: as in :class:`MemberTransition`.
     """
 

@@ -59,7 +59,7 @@ class InitialState:
 class ModelCluster:
     """A modelled one-member cluster. Spare members stay down until :meth:`turn_to` selects them.
 
-    ``world`` is the current state. ``member`` is the member that receives the requests.
+    ``state`` is the current state. ``member`` is the member that receives the requests.
     """
 
     def __init__(self, beginning: InitialState) -> None:

@@ -38,7 +38,7 @@ WatchOutput = WatchedEvent | WatchResponse
 
 
 class ModelWatches:
-    """The model's watch stream. ``told`` has each watch's output so far."""
+    """The model's watch stream. ``received`` has each watch's output so far."""
 
     def __init__(self) -> None:
         self._stream: WatchStream | None = None

@@ -46,7 +46,7 @@ def read_exchanges(path: Path) -> tuple[Exchange, ...]:
 
 
 def _is_trace_file(path: Path) -> bool:
-    """Return whether the file is one JSON object with a ``layer``, and so not a recording."""
+    """Return whether the file is one JSON object with a ``"layer"`` key, and so not a recording."""
     try:
         data = json.loads(path.read_bytes())
     except (OSError, ValueError, RecursionError):

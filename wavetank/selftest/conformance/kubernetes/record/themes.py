@@ -31,6 +31,7 @@ from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
 )
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
 from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
+from wavetank.model.stored_names import stored_name
 
 REQUESTS_PER_SEQUENCE = 25
 """Approximate number of requests in a sequence."""
@@ -180,7 +181,7 @@ def admission(tape: SequenceRecorder, random: Random) -> None:
     tape.ask("GET", f"/api/v1/namespaces/{tape.namespace}/resourcequotas")
 
 
-def oddities(tape: SequenceRecorder, random: Random) -> None:
+def unusual_requests(tape: SequenceRecorder, random: Random) -> None:
     """Send invalid and unusual paths, options and bodies. None of these requests writes
     anything.
     """
@@ -250,8 +251,8 @@ def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> Non
 
 
 THEMES: Mapping[str, Callable[[SequenceRecorder, Random], None]] = {
-    theme.__name__: theme
-    for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
+    stored_name(theme): theme
+    for theme in (lives, kinds, fields, custom, admission, unusual_requests, rules, watches)
 } | {name: partial(run_scripted_theme, name) for name in SCRIPTED_THEMES if name != "parts"}
 
 
