@@ -1,7 +1,7 @@
 """Renaming for symmetry reduction: replaces terms, UIDs or member ids throughout a value.
 
 As in ``model/canonical.py``, sorts are read from the annotations, and values without a sort are
-unchanged. Map keys and sorted sets (``sorts.Ascending``) are re-sorted by their new names.
+unchanged. Map keys and sorted sets (``semantic_types.Ascending``) are re-sorted by their new names.
 """
 
 from __future__ import annotations

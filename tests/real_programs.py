@@ -2,7 +2,7 @@
 
 ``make real-programs`` installs them under ``build/`` and includes the tests under ``@slow``.
 ``WAVETANK_PROGRAMS`` names another directory of binaries, and ``WAVETANK_NODE_MODULES`` another
-``require_node_package``.
+``node_modules``.
 """
 
 import os
@@ -44,7 +44,7 @@ def require_control_plane():
 
 
 def require_node_package(package="@kubernetes/client-node"):
-    """Return the ``require_node_package`` directory with this npm package, or skip the test."""
+    """Return the ``node_modules`` directory with this npm package, or skip the test."""
     if shutil.which("node") is None:
         pytest.skip("needs Node.js")
     return NODE_MODULES if (NODE_MODULES / package).is_dir() else _skip(package)

@@ -2,8 +2,8 @@
 
 Times are seconds on a single clock. The earliest expiry counts from the time at which an
 acknowledged grant or keepalive was requested. The latest expiry counts from the last moment at
-which the lease may have been renewed, and counts only *stable* seconds, in which a leader was able to
-expire it.
+which the lease may have been renewed, and counts only *stable* seconds, in which a leader was able
+to expire it.
 
 Source: etcd documentation, "Lease API" and "KV API guarantees".
 """

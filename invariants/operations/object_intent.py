@@ -1,7 +1,7 @@
 """Checks that each object has its intended effect, such as a claim being bound to a volume.
 
-As in ``days.py``, Kubernetes guarantees none of these: they depend on the manifests. Each is
-checked on its own, in a small converged cluster that contains only the relevant objects.
+As in ``rollouts_and_drains.py``, Kubernetes guarantees none of these: they depend on the manifests.
+Each is checked on its own, in a small converged cluster that contains only the relevant objects.
 """
 
 from __future__ import annotations

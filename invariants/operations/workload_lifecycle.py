@@ -1,6 +1,6 @@
 """Operational expectations for Jobs, autoscaled workloads and the replacement of pods.
 
-As in ``days.py``, Kubernetes guarantees none of these: they depend on the manifests.
+As in ``rollouts_and_drains.py``, Kubernetes guarantees none of these: they depend on the manifests.
 """
 
 from __future__ import annotations

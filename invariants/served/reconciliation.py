@@ -2,7 +2,7 @@
 
 They are the counterparts of the ``controller_*`` invariants, with the same exemptions. Those
 restart a model controller on a copy of the state. A real operator is instead compared with another
-run (``direct_creation_operations.py``).
+run (``fresh_start.py``).
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Syntax check for CronJob schedules: five cron fields, or a descriptor such as @daily.
 
-Models ``ParseStandard`` of github.com/robfig/cron, which parses CronJob schedules. As in ``names``,
-a check returns None for a valid string and otherwise a message that describes the required format.
+Models ``ParseStandard`` of github.com/robfig/cron, which parses CronJob schedules. As in
+``name_formats``, a check returns None for a valid string and otherwise a message that describes the
+required format.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 Models ``pkg/apis/*/v1/defaults.go``. A constant default is the attribute's default or an entry in
 the class's ``IMPLIED``, and :func:`with_explicit_defaults` makes it explicit. Defaults inside
-uninterpreted fields are in ``carried``. Each function is idempotent and returns the same object if
-nothing is missing.
+uninterpreted fields are in ``untyped_fields``. Each function is idempotent and returns the same
+object if nothing is missing.
 """
 
 from __future__ import annotations

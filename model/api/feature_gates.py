@@ -23,7 +23,7 @@ class FeatureGate:
 
     - ``default_since``: the minor version of the first release that has it on by default; None if
       there is none yet.
-    - ``fields``: the fields that it guards, as ``struct_fields.field``.
+    - ``fields``: the fields that it guards, as ``struct.field``.
     - ``values``: a description of the values that it allows in a field that always exists. For the
       gates in ``UNIMPLEMENTED_GATES``, validation rejects them whatever the setting.
     """

@@ -1,6 +1,6 @@
 """The :class:`Kind` record: naming, storage, validation and deletion settings of one resource.
 
-It holds only data and functions of objects. The table of built-in kinds is in ``rows``.
+It holds only data and functions of objects. The table of built-in kinds is in ``kind_table``.
 """
 
 from __future__ import annotations

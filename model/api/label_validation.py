@@ -35,7 +35,7 @@ def validate_one_of(value: str | None, known: tuple[str, ...], path: str) -> Cau
 
 
 def validate_format(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
-    """Validate a string with a format check from ``names``. None means unset and is accepted."""
+    """Validate a string with a check from ``name_formats``. None means unset and is accepted."""
     if isinstance(text, str) and (why := wrong(text)) is not None:
         yield Cause(path, INVALID, f"{text!r}: {why}")
 

@@ -1,6 +1,6 @@
 """Kind table entries for resources that manifests include but the model mostly just stores.
 
-These entries are part of the table in ``rows`` and follow its conventions.
+These entries are part of ``kind_table`` and follow its conventions.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """CustomResourceDefinition lifecycle: establishing a CRD and finalizing its deletion.
 
-Models the ``status``, ``establish_crd`` and ``finalizer`` controllers that run inside the API
+Models the ``status``, ``establish`` and ``finalizer`` controllers that run inside the API
 server (apiextensions-apiserver/pkg/controller). Here they act immediately. Deleting a CRD deletes
 all its custom resources, and the CRD is removed after the last of them. Not modelled: name
 conflicts between CRDs, and the other conditions.

@@ -20,7 +20,7 @@ from wavetank.model.values import frozen
 class GetFromCache:
     """A read of one object from the server's watch cache, which may be stale.
 
-    ``kind`` and ``key`` identify the object. The result is a ``Cached``, or None.
+    ``kind`` and ``key`` identify the object. The result is a ``CachedObject``, or None.
     """
 
     kind: str

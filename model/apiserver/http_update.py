@@ -2,7 +2,7 @@
 
 Models ``Store.Update`` with ``UpdatedObject`` (apiserver/pkg/registry/generic/registry) and the
 ``PrepareForUpdate`` of each kind's strategy. A :data:`DesiredObjectFunc` callback computes the new
-object from the stored one, again on every retry. ``change`` validates the result.
+object from the stored one, again on every retry. ``updates`` validates the result.
 """
 
 from __future__ import annotations

@@ -198,7 +198,7 @@ class Response:
 
 @frozen
 class RemovedResponse(Response):
-    """The response to a request that removed the object; distinguished under ``Terms.in_full``."""
+    """The response to a request that removed the object, under ``HandlerOptions.in_full``."""
 
 
 @frozen

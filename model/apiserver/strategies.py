@@ -1,7 +1,7 @@
 """Per-kind registry strategies: fields that the server sets on create and update.
 
 Models ``PrepareForCreate`` and ``PrepareForUpdate`` of the strategies in pkg/registry. Covers only
-the fields that HTTP clients see and no simulated component reads (``Terms.in_full``).
+the fields that HTTP clients see and no simulated component reads (``HandlerOptions.in_full``).
 """
 
 from __future__ import annotations

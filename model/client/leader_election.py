@@ -1,6 +1,6 @@
 """Leader election programs: acquire, renew and release the Lease.
 
-Models ``tryAcquireOrRenew``, ``renew`` and ``release_lease`` (client-go tools/leaderelection). Each
+Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Each
 write carries the resourceVersion that it is based on, so one of two concurrent attempts is
 rejected. Time may pass between any two requests, so the clock is read after each response.
 """

@@ -3,7 +3,7 @@
 Models a controller's workers on client-go's work queue. A process is a value, and each function
 here is one of its steps; it sees only the inputs in :class:`ProcessEnvironment`. Local operations
 (reading memory or caches) complete immediately. An API request suspends the program: the caller
-takes it from :attr:`Running.request`, passes it to an API server (``sent``) and delivers the
+takes it from :attr:`RunningProgram.request`, passes it to an API server (``sent``) and delivers the
 response (:func:`resume_with_response`). A finished program's result determines when its key is
 requeued.
 """

@@ -244,7 +244,7 @@ def _noop_client_reconcile(view: View, key: str) -> Reconciling:
 EXTERNAL_CLIENTS_CONTROLLER = Controller(
     CLIENTS_PROCESS, (), _noop_client_reconcile, start=FrozenMap()
 )
-"""The controller that represents the external clients' process in a ``Cast``."""
+"""The controller for the external clients' process in a ``ControllerRegistry``."""
 
 
 def open_client_watches(plane: ControlPlane) -> FrozenMap[str, ClientWatch]:

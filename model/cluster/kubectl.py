@@ -1,6 +1,6 @@
 """kubectl: programs for user operations (scale, roll out, apply, delete, cordon, drain).
 
-Models ``kubectl_controller``. A user operation is a program that runs outside kubectl's work queue.
+Models ``kubectl``. A user operation is a program that runs outside kubectl's work queue.
 It reads the object, writes it back, and retries on a conflict. Each change is computed by its own
 function, which returns None if there is nothing to change.
 

@@ -1,7 +1,7 @@
 """Steps of the processes in the control plane, and delivery of responses to them.
 
 ``client/process.py`` defines a process's behaviour; this module connects it to the control plane.
-``handling.py`` covers the API server's side of a request.
+``request_handling.py`` covers the API server's side of a request.
 """
 
 from __future__ import annotations

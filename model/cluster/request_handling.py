@@ -1,9 +1,10 @@
 """Execution of a program's request by its API server, one write at a time.
 
-With a replicated etcd, the handler is started and its responses arrive later (``over_etcd.py``).
-With the atomic store, each step runs the handler up to its next write. When the handler finishes,
-the response either reaches the program in the same step or stays in flight. Any other action can
-occur between two writes of one request. A handler is dropped if its server or its client crashes.
+With a replicated etcd, the handler is started and its responses arrive later
+(``replicated_etcd.py``). With the atomic store, each step runs the handler up to its next write.
+When the handler finishes, the response either reaches the program in the same step or stays in
+flight. Any other action can occur between two writes of one request. A handler is dropped if its
+server or its client crashes.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ at the containers that are actually running. It changes only a node's record of 
 affinity). The random choice among several pods is a parameter of the action.
 
 A client inside the cluster has no identity here, so NetworkPolicies drop its request only if they
-admit no client at all to that port. ``calls.py`` has requests from particular pods.
+admit no client at all to that port. ``service_calls.py`` has requests from particular pods.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """User operations as actions: create, scale, roll out, delete, drain, add and remove nodes.
 
 Users act through the ``kubectl`` process, whose programs are in ``kubectl.py``. Each operation
-consumes one of ``ControlPlane.user_operations_left``. An operation that would change nothing in the current state
-is disabled. Objects are identified by kind and key, pods by their key.
+consumes one of ``ControlPlane.user_operations_left``. An operation that would change nothing in the
+current state is disabled. Objects are identified by kind and key, pods by their key.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """Deployment controller: keeps one ReplicaSet per revision and rolls out between them.
 
 Models ``pkg/controller/deployment`` (``sync.go``, ``rolling.go``, ``recreate.go``). The replica
-arithmetic is in ``scaling.py`` and revision handling in ``new_replica_set.py``. Availability comes
-from the cached *status* of the ReplicaSets. Each sync takes one step of the rollout.
+arithmetic is in ``deployment_scaling.py`` and revision handling in ``new_replica_set.py``.
+Availability comes from the cached *status* of the ReplicaSets. Each sync takes one step of the
+rollout.
 """
 
 from __future__ import annotations

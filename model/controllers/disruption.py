@@ -1,8 +1,8 @@
 """Disruption controller: computes how many evictions each PodDisruptionBudget allows.
 
-Models ``pkg/controller/disruption``; the calculation is in ``budget.py``. Each sync makes at most
-one write. The eviction API writes the same status, so the write can conflict. The status is then
-recomputed, never resubmitted as is (kubernetes/kubernetes#82149).
+Models ``pkg/controller/disruption``; the calculation is in ``pdb_status.py``. Each sync makes at
+most one write. The eviction API writes the same status, so the write can conflict. The status is
+then recomputed, never resubmitted as is (kubernetes/kubernetes#82149).
 """
 
 from __future__ import annotations

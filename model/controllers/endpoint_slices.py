@@ -1,7 +1,8 @@
 """EndpointSlice controller: lists each Service's pods in slices of up to 100 endpoints.
 
 Models ``pkg/controller/endpointslice`` and ``staging/src/k8s.io/endpointslice``. Assignment of
-endpoints to slices is in ``slicing.py``, and topology hints are in ``hints.py``.
+endpoints to slices is in ``endpoint_slice_packing.py``, and topology hints are in
+``topology_hints.py``.
 
 The controller reads only from its caches, and skips a Service until they reflect its last writes
 for it. The garbage collector deletes the slices of a deleted Service. Only one address family is

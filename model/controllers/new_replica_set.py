@@ -173,9 +173,7 @@ def with_replicas_annotations(
 def copy_annotations(
     notes: FrozenMap[str, str], of: Deployment | ReplicaSet
 ) -> FrozenMap[str, str]:
-    """Return the annotations updated with those of ``of``, except the ones in
-    ``_ANNOTATIONS_TO_SKIP``.
-    """
+    """Return the annotations updated with those of ``of``, except ``_ANNOTATIONS_TO_SKIP``."""
     source = of.metadata.annotations
     return notes.update(
         {key: value for key, value in source.items() if key not in _ANNOTATIONS_TO_SKIP}

@@ -98,7 +98,7 @@ class EtcdInterface(Protocol):
         """Open a watch on ``prefix`` for changes after the revision ``after``.
 
         An existing watch with the same id is closed first. If those changes have been compacted,
-        the watch ends with :class:`Cancelled`.
+        the watch ends with :class:`CancelNotification`.
         """
         ...
 

@@ -165,8 +165,7 @@ class AskFor(Ask):
 
 @frozen
 class AskForAll(Ask):
-    """A client sends every request in ``PREDEFINED_REQUESTS`` in a row, starting at ``request_name`` and
-    wrapping.
+    """A client sends all ``PREDEFINED_REQUESTS`` in a row, from ``request_name``, wrapping around.
 
     ``backwards``: reverse the order, so that each request runs against different key states.
     """

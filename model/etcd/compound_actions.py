@@ -120,8 +120,7 @@ def _partition_watched_server(state: EtcdState, action: MissChanges) -> Steps[Et
 
 @frozen
 class AskAfterTask(Ask):
-    """A client sends every request in ``PREDEFINED_REQUESTS`` after an operator has performed
-    ``task``.
+    """A client sends all ``PREDEFINED_REQUESTS`` after an operator has performed ``task``.
 
     The client first writes one key with a lease and one without.
     """

@@ -57,8 +57,7 @@ _OPERATION_DESCRIPTIONS = {
     "its time to live": "a LeaseTimeToLive",
     "its end": "a LeaseRevoke",
 }
-"""How counterexample steps describe each of ``LEASE_OPERATIONS``, whose names are stored in traces.
-"""
+"""How counterexample steps describe each of ``LEASE_OPERATIONS``, whose names traces store."""
 
 
 @frozen

@@ -50,9 +50,7 @@ def is_quiescent(state: EtcdState, but: Action | None = None) -> bool:
 
 
 def replicate_until_quiescent(state: EtcdState, but: Action | None = None) -> Steps[EtcdState]:
-    """Deliver, sync and apply until quiescent or for ``MAX_QUIESCENCE_PASSES`` passes, skipping
-    ``but``.
-    """
+    """Deliver, sync and apply until quiescent or ``MAX_QUIESCENCE_PASSES``, skipping ``but``."""
     for _ in range(MAX_QUIESCENCE_PASSES):
         moved = False
         for action in tuple(raft_background_actions(state.group)):

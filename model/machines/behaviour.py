@@ -1,8 +1,8 @@
 """Scripted container behaviour, which a configuration can declare for an image.
 
 Times are seconds from the start of the container, so its whole timeline is known when it starts
-(``life.py``) and needs no polling. For an image without a declared behaviour, the drivers choose
-what its containers do.
+(``container_timeline.py``) and needs no polling. For an image without a declared behaviour, the
+drivers choose what its containers do.
 """
 
 from __future__ import annotations

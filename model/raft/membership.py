@@ -1,7 +1,7 @@
 """Membership changes: computes the configuration that results from a change.
 
 Sources: Raft paper, section 6; dissertation, chapter 4; etcd-io/raft ``confchange/confchange.go``
-and ``restore_configuration.go``.
+and ``restore.go``.
 
 The functions are pure: they map a :class:`ConfigAndProgress` to a new one, or to the reason for
 rejecting the change. A change of one voter keeps the majorities overlapping and needs no joint

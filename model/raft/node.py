@@ -70,7 +70,7 @@ class NodeConfig:
     - ``disable_conf_change_validation``: a leader appends even a change that fails validation.
     - ``step_down_on_removal``: a leader steps down when it is no longer a voter.
     - ``async_storage_writes``: appending and applying run in two threads that respond by message.
-    - ``logs``: record what etcd would log, as :class:`model.raft.notes.Note`.
+    - ``logs``: record what etcd would log, as :class:`model.raft.logger.LogRecord`.
     """
 
     election_timeout: Ticks = Ticks(3)

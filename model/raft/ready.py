@@ -37,7 +37,7 @@ class SoftState:
 class HardState:
     """State that must be persisted in addition to the log.
 
-    ``term``, ``vote``, ``commit``: as in :class:`model.raft.node.Stable`.
+    ``term``, ``vote``, ``commit``: as in :class:`model.raft.node.PersistentState`.
     """
 
     term: Term = Term(0)

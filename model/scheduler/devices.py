@@ -5,7 +5,7 @@ from a template. Instead, a pod fits if the requests of the node's pods and its 
 to distinct devices. A template counts once for each pod. A claim counts once, and keeps the pods
 that share it on one node. Preemption frees no devices.
 
-:meth:`Devices.assumptions` lists what is not evaluated. Such things never reject a node.
+:meth:`DraIndex.assumptions` lists what is not evaluated. Such things never reject a node.
 """
 
 from __future__ import annotations

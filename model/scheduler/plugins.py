@@ -2,8 +2,8 @@
 
 Models ``apis/config/v1/default_plugins.go``, with one entry per plugin, configured from the
 profile's arguments. The lambdas look up their function at call time, so that a defect can replace
-it. PrioritySort is ``queue.pop``. DefaultPreemption calls the other plugins, so the scheduler
-itself supplies its PostFilter (``preempting.py``).
+it. PrioritySort is ``queue.pop_next_pod``. DefaultPreemption calls the other plugins, so the
+scheduler itself supplies its PostFilter (``preemption_executor.py``).
 """
 
 from __future__ import annotations

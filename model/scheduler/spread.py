@@ -271,9 +271,7 @@ def raw_spread_scores(
 def pod_topology_spread_scores(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, defaults: Constraints | None
 ) -> list[int] | None:
-    """Score: return each node's rounded :func:`raw_spread_scores`, or None without soft
-    constraints.
-    """
+    """Score: return each node's rounded :func:`raw_spread_scores`; None if no soft constraints."""
     soft = pod_spread_constraints(pod, snapshot, SOFT, defaults)
     if not soft:
         return None

@@ -1,7 +1,7 @@
 """Endpoint selection: the endpoints of a Service to which a node routes connections.
 
 Models ``CategorizeEndpoints`` (pkg/proxy/topology.go) and kube-proxy's endpoint cache, as pure
-functions over endpoints. Zone and node hints are handled in ``nearness.py``.
+functions over endpoints. Zone and node hints are handled in ``topology_routing.py``.
 """
 
 from __future__ import annotations

@@ -38,7 +38,7 @@ def check(
     - ``jobs``: the number of processes, which changes no result.
     - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
     - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
-    - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
+    - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.APPLY_TOOLS``, or ``auto``.
     - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
     - ``renderer``: holds the options for reading a repository.
     - ``keep_going``: list invalid documents in the result and check the rest, instead of raising.

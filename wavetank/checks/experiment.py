@@ -1,6 +1,6 @@
 """Experiments that reproduce a static finding: a small cluster and a sequence of steps.
 
-This module only defines values. :func:`shown` runs them.
+This module only defines values. :func:`reproduce_finding` runs them.
 """
 
 from __future__ import annotations

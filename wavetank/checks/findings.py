@@ -185,9 +185,7 @@ class ManifestFinding:
 
     @property
     def others(self) -> tuple[str, ...]:
-        """The similar objects that this finding also stands for (see
-        :func:`describe_similar_objects`).
-        """
+        """The similar objects that this finding covers (:func:`describe_similar_objects`)."""
         return tuple(
             n for line in self.story if isinstance(line, SimilarObjects) for n in line.names
         )

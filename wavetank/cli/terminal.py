@@ -159,9 +159,7 @@ def status_line(first: str) -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def logged_status_line(first: str, every: float | None = None) -> Iterator[Callable[[str], None]]:
-    """Like :func:`status_line`, but without a TTY log a line after ``every`` seconds, then less
-    often.
-    """
+    """Like :func:`status_line`, but without a TTY log after ``every`` seconds, then less often."""
     interval = LOG_INTERVAL_SECONDS if every is None else every
     began, due = time.monotonic(), interval
 

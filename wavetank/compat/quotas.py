@@ -11,9 +11,9 @@ from wavetank.model.api.pod import Pod
 
 
 def over_quota(facts: PodIndex, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str]]:
-    """Yield (quota, pods admitted, reason) for the pods that ``more_pods`` was asked to create.
+    """Yield (quota, pods admitted, reason) for the pods requested from ``create_replicas``.
 
-    ``more_pods`` now returns only the admitted pods, and records the rejections in ``facts``.
+    ``create_replicas`` now returns only the admitted pods, and records the rejections in ``facts``.
     """
     creation = facts.rejected.get(facts.owners[key_of(new[0])]) if new else None
     for rejection in () if creation is None else creation.rejections:

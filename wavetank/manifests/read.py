@@ -131,7 +131,7 @@ def read_documents(
 ) -> Manifests:
     """Decode and validate documents. Raises ``BadInput`` for the first error.
 
-    With ``keep_going``, each invalid document is listed in ``uninterpreted_field_paths`` instead.
+    With ``keep_going``, each invalid document is listed in ``unread`` instead.
     """
     warnings: list[ReaderWarning] = []
     invalid: list[UnreadInput] = []

@@ -65,7 +65,7 @@ class Step:
     """One action of a run.
 
     - ``action``: None for the initial state, and for several rounds that are shown as one step.
-    - ``phase``: ``"trace"``, ``"calm"`` (the recovery phase) or ``"cycle"`` (rounds that repeat forever).
+    - ``phase``: "trace", "calm" (the recovery phase) or "cycle" (rounds that repeat forever).
     - ``round``: the round of the recovery phase, or 0.
     - ``small``: its primitive actions, up to the violation.
     - ``changes``: a note for each lane whose state changed.
@@ -103,9 +103,9 @@ class Step:
 class Timeline:
     """The steps of a run; ``steps[0]`` is the initial state. Any defect must be injected.
 
-    ``findings`` are the violations at the last step, and ``recovery`` is the recovery phase, if any.
-    ``final_calls`` are the calls of a machine's rules after the last step.
-    ``is_own_check`` means that a machine's method found the violation, rather than the last step.
+    ``findings`` are the violations at the last step, and ``recovery`` is the recovery phase, if
+    any. ``final_calls`` are the calls of a machine's rules after the last step. ``is_own_check``
+    means that a machine's method found the violation, rather than the last step.
     ``ends_in_teardown`` means that it did so after a recovery that is not among the steps.
     """
 

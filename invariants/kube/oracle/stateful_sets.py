@@ -95,9 +95,7 @@ def cached_stale_claim_key(view: View, owner: StatefulSet, ordinal: int) -> str:
 
 
 def find_stale_claim(get_claim: Callable[[str], Any], owner: StatefulSet, ordinal: int) -> str:
-    """Like :func:`cached_stale_claim_key`, with a function that returns a claim by its key, or
-    None.
-    """
+    """Like :func:`cached_stale_claim_key`, with a function that looks up a claim, or gives None."""
     if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
         return ""
     pod = (Pod.kind, f"{owner.metadata.name}-{ordinal}")

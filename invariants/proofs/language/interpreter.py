@@ -84,9 +84,7 @@ class Execution:
         return not isinstance(_compile_action(self.proof, action)(self.values, *arguments), str)
 
     def expect(self, what: str, abstract: object, concrete: object) -> None:
-        """Raise :class:`NotAStep` unless the abstract system and the model agree on a
-        value.
-        """
+        """Raise :class:`NotAStep` unless the abstract system and the model agree on a value."""
         if abstract != concrete:
             raise NotAStep(f"{what} is {concrete} in the model, {abstract} in the abstract system")
 

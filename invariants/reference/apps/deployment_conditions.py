@@ -1,7 +1,7 @@
 """The Available and Progressing conditions of a Deployment, and the counts that they rest on.
 
 Sources: Kubernetes documentation (Deployments: Deployment status) and ``progress.go``. Each status
-write is compared with the controller's cache. ``validate_deployment_status.py`` checks whole syncs,
+write is compared with the controller's cache. ``deployment_status.py`` checks whole syncs,
 including those that write no status.
 """
 

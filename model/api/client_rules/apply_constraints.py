@@ -1,4 +1,4 @@
-"""Applies the constraints of ``table``, and the rules between fields, to an object's structs."""
+"""Applies ``field_constraints``, and the rules between fields, to an object's structs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The value formats that ``table`` names. Each returns an error message, or None if valid."""
+"""The formats that ``field_constraints`` names. Each returns an error, or None if valid."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Fields that Kubernetes serializes even when they are unset; ``omitted`` is the opposite.
+"""Fields that Kubernetes serializes even when they are unset; ``omitempty`` is the opposite.
 
 Models the fields in k8s.io/api that lack ``omitempty`` or are non-pointer structs. The model does
 not store these fields. They are added when an object is returned, dropped when one is received, and

@@ -41,7 +41,7 @@ class MergeType(Protocol):
 class OpenApiMergeType:
     """The shape of a type in the published schema.
 
-    ``type``: as in ``openapi.Field``. ``is_atomic``, ``list_keys``: see :class:`MergeType`.
+    ``type``: as in ``openapi.FieldSchema``. ``is_atomic``, ``list_keys``: see :class:`MergeType`.
     """
 
     type: str

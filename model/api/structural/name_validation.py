@@ -1,7 +1,7 @@
 """Validation of a CustomResourceDefinition's names, versions and JSON paths.
 
 Models ``apis/apiextensions/validation`` of apiextensions-apiserver; schemas are validated in
-``definition``. As there, an error in a setting that all versions share is reported once, under
+``crd_validation``. As there, an error in a setting that all versions share is reported once, under
 ``spec``.
 """
 

@@ -67,7 +67,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
 PluginTable = Mapping[tuple[str, str], Mapping[str, Callable[[AdmissionAttributes], Any]]]
-"""Admission plugins by kind and :attr:`About.occasion`, then by name, in call order."""
+"""Plugins by kind and :attr:`AdmissionAttributes.occasion`, then by name, in call order."""
 
 _MUTATING_PLUGINS: PluginTable = {
     (Pod.kind, CREATE): {

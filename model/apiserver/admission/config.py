@@ -41,8 +41,9 @@ POLICY_KIND, POLICY_BINDING_KIND = VALIDATING_POLICY_PLUGIN, f"{VALIDATING_POLIC
 SERVICE_ACCOUNT_TOKEN_PLUGIN = "ServiceAccountToken"
 EPHEMERAL_CLAIMS_PLUGIN = "EphemeralClaims"
 CEL_COMPILATION_PLUGIN = "RuleCompilation"
-"""These three steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster
-(``apiserver/complete_cluster.py``).
+"""These three steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster.
+
+See ``apiserver/complete_cluster.py``.
 """
 
 ALL_ORDERED_PLUGINS = (

@@ -1,9 +1,9 @@
 """Calls the mutating and validating admission webhooks that match a request.
 
 Models the dispatchers in ``apiserver/pkg/admission/plugin/webhook``. The behaviour of a webhook is
-a value (see ``behaviour``), or else it is real (see ``real_hooks``). No simulated time passes
-during a call: a response slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match
-conditions of simulated webhooks, and patches to bindings and evictions.
+a value (see ``simulated_webhooks``), or else it is real (see ``real_webhooks``). No simulated time
+passes during a call: a response slower than ``timeoutSeconds`` counts as a timeout. Not modelled:
+match conditions of simulated webhooks, and patches to bindings and evictions.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Which admission webhooks match a request, what they are sent, and how their errors are worded.
 
-Models ``apiserver/pkg/admission/plugin/webhook`` (generic, predicates). ``hook_calls`` calls them.
+Models ``apiserver/pkg/admission/plugin/webhook`` (generic, predicates). ``webhook_dispatch`` calls
+them.
 """
 
 from __future__ import annotations

@@ -181,8 +181,7 @@ def _plan_update_with_surge(
     is_up: Callable[[Pod], bool],
     max_surge: int,
 ) -> SyncPlan:
-    """Plan new pods beside old ones on up to ``max_surge`` nodes; :func:`surplus_pods_on_node`
-    removes the old.
+    """Plan surge pods on up to ``max_surge`` nodes; :func:`surplus_pods_on_node` removes the old.
 
     Old pods on ``unwanted`` nodes are deleted if they are unavailable, or if there are more
     available pods than ``wanted`` nodes.

@@ -1,7 +1,7 @@
 """Base classes and shared guards for the actions of a Raft group.
 
 All ids are member ids. Each action's class, guard, step function and rule are defined together, in
-``clocks``, ``chores``, ``crashes``, ``link_domains``, ``requests``, ``administration`` or
+``clocks``, ``storage_actions``, ``crashes``, ``links``, ``requests``, ``administration`` or
 ``transport``; ``rules`` lists the rules. A guard returns the reason why an action is disabled. A
 step function is called only for enabled actions.
 """

@@ -80,7 +80,7 @@ class RaftConfig:
       them, for slow followers (etcdserver ``SnapshotCatchUpEntries``).
     - ``late_reports``: the transport may report a snapshot's status at any time, even after the
       follower's own response or the next snapshot.
-    - ``stories``: enables the compound actions that reach rare states (``stories.py``).
+    - ``stories``: enables the compound actions that reach rare states (``compound_actions.py``).
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])

@@ -45,9 +45,7 @@ def _take_member_down(
 
 
 def _why_not_crash(group: RaftGroup, action: Crash) -> str | None:
-    """Disallow a crash known to break etcd's Raft; only the opt-in ``torn_write_step`` fault may
-    cause it.
-    """
+    """Disallow a crash known to break etcd's Raft; only the opt-in ``tear`` fault may cause it."""
     if action.kept == "part" and group.config.changes:
         left = disk_after_crash(group.members[action.member].disk, action.kept).synced
         committed = max(left.commit, left.snapshot.index)
@@ -92,7 +90,7 @@ def torn_write_step(group: RaftGroup, action: Tear) -> GroupTransition:
 TORN_WRITE_RULE: Rule[RaftGroup] = fault_rule(
     "tear", Tear, torn_write_step, member_domains, why_member_down, weight=2
 )
-"""The torn-write fault, enabled only if the configuration sets a limit for ``torn_write_step``."""
+"""The torn-write fault, enabled only if the configuration sets a limit for ``tear``."""
 
 
 @frozen

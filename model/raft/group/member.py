@@ -83,8 +83,8 @@ class VolatileState:
     - ``node``: the Raft node. Its Ready has always been taken.
     - ``writes``: pending disk writes, oldest first. They are synced together, or one by one with
       asynchronous storage writes.
-    - ``storage_responses``: with asynchronous storage writes, the storage responses not yet received by the
-      node.
+    - ``storage_responses``: with asynchronous storage writes, the storage responses not yet
+      received by the node.
     - ``to_apply``: committed entries waiting to be applied, in order.
     - ``state``: the application's state, not yet including ``to_apply``.
     - ``asked``: unconfirmed reads of the member's own clients, each with its latest request

@@ -126,7 +126,7 @@ def zonal_storage_class() -> Any:
 
 
 def stateful_set_objects(app: str, on: str, cpu: float = 1, **more: Any) -> list[Any]:
-    """A StatefulSet, then its members, then their claims of the class ``zonal_storage_class``."""
+    """A StatefulSet, then its members, then their claims of the class ``disks``."""
     size = {"requests": {"storage": "1Gi"}}
     claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks", "resources": size}
     members, claims = pods(app, on, cpu, "StatefulSet"), []

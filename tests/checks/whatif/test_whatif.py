@@ -1,6 +1,4 @@
-"""Drains, upgrades and losses as people have reported them, and what ``run_whatif_command`` says of
-each.
-"""
+"""Drains, upgrades and losses as people have reported them, and what ``whatif`` says of each."""
 
 import json
 from itertools import product

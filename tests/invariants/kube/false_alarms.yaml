@@ -1,4 +1,4 @@
-# Written scenarios that once raised false alarms, in the format of wavetank/scenarios/seeds/written/.
+# Written scenarios that once raised false alarms, in the format of wavetank/search/scenarios/seeds/written/.
 .parts:
   - &bound {nodeName: n1}
   - &one {requests: {cpu: "1"}}

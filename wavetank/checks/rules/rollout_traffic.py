@@ -66,8 +66,9 @@ PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 """A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
 
 TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
-"""A probe for whether a container listens. With :data:`DEFAULT_CONTAINER_BEHAVIOUR`, all ports open
-together.
+"""A probe for whether a container listens.
+
+With :data:`DEFAULT_CONTAINER_BEHAVIOUR`, all ports open together.
 """
 
 

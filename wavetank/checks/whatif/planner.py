@@ -97,7 +97,7 @@ class PlannedCluster:
     - ``outages``: the owners that have been without a ready pod.
     - ``replaced``: the pending pods that replace a running one.
     - ``rejected``: why admission rejects a replacement, regardless of quotas.
-    - ``validate_resource_quota_update``: the change of quota usage so far. A replacement is charged
+    - ``quota_change``: the change of quota usage so far. A replacement is charged
       when it is bound.
     - ``only``: the pods that events apply to, or None for all.
     - ``autoscaler``: what adds nodes, or None.

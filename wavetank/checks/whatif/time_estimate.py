@@ -28,9 +28,7 @@ class TimeEstimate:
         return ESTIMATE_MARGIN * (self._had - self._left()) / done - self._had
 
     def check(self, done: float) -> None:
-        """Raise :class:`TooSlow` if the rest will clearly take longer than the time
-        remaining.
-        """
+        """Raise :class:`TooSlow` if the rest will clearly take longer than the time remaining."""
         taken = self._had - self._left()
         if taken < MIN_MEASURED_SECONDS:
             return

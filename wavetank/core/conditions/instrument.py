@@ -25,7 +25,7 @@ from wavetank.core.conditions.goals import (
 )
 
 PROBE_LAMBDA_MARKER = "_probe_only_reads"
-"""The parameter that marks a lambda as inserted. Its default is ``syntax.only_reads(body)``."""
+"""The parameter that marks an inserted lambda. Default: ``is_read_only_expression(body)``."""
 
 AstNodeT = TypeVar("AstNodeT", bound=ast.AST)
 

@@ -1,6 +1,7 @@
 """The recovery phase: stops faults, runs a fair schedule and checks liveness.
 
-``eventually`` invariants are checked after each round of ``model.recovery``. There are three results:
+``eventually`` invariants are checked after each round of ``model.recovery``. There are three
+results:
 
 - *reached*: the invariant holds, and keeps holding for its ``lasting`` rounds or until the model's
   shape repeats, which means that it holds forever.

@@ -95,7 +95,7 @@ class AdmissionPolicy:
     - ``has_policy``: whether anything in the input can reject a pod.
     - ``priorities``, ``runtimes``: the PriorityClasses, and the RuntimeClasses by name.
     - ``missing``: by kind, the names of the classes that pods refer to and the input lacks.
-    - ``uses_namespace_selector``: whether a pod seen so far has a ``namespaceSelector``.
+    - ``selects_namespaces``: whether a pod seen so far has a ``namespaceSelector``.
     """
 
     def __init__(self, manifests: Manifests) -> None:

@@ -121,7 +121,7 @@ class PodCreator:
         """Create ``count`` pods like ``pod`` for a workload, and charge those that are admitted.
 
         - ``owner``: the workload object, or None if the input lacks it.
-        - ``pod``, ``rejection``: the result of :meth:`Admission.review`.
+        - ``pod``, ``rejection``: the result of :meth:`AdmissionPolicy.review`.
         - ``existing``: how many of its pods the input has.
         - ``ordinals``: those of the new members of a StatefulSet.
 

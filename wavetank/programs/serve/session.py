@@ -90,8 +90,8 @@ def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
 def affected_processes(plane: ControlPlane, announced: int) -> Iterable[ProcessName]:
     """Return the processes that may have work, given that all were idle at revision ``announced``.
 
-    Only API writes may have happened since then. A negative ``announced`` means that anything may have
-    changed.
+    Only API writes may have happened since then. A negative ``announced`` means that anything may
+    have changed.
     """
     if announced < 0 or plane.etcd is not None:
         return plane.names

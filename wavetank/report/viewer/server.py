@@ -1,5 +1,4 @@
-"""Serves a :class:`InteractiveSession` on 127.0.0.1: the page at ``/``, and commands at
-``/api/COMMAND``.
+"""Serves an :class:`InteractiveSession` on 127.0.0.1: the page at ``/``, and ``/api/COMMAND``.
 
 Requests with a foreign ``Host`` or ``Origin`` are refused, so other sites that are open in the
 browser can neither read the page nor send commands. No request names a file.

@@ -247,9 +247,7 @@ def settle_and_recover(
 
 
 def settle_and_recover_briefly(subject: TimelineTarget) -> None:
-    """Like :func:`settle_and_recover`, but follow the recovery only briefly, unless a deadline is
-    pending.
-    """
+    """Like :func:`settle_and_recover`, but keep the recovery brief unless a deadline is pending."""
     for action in _fair_steps(subject, is_brief=True):
         subject.take(action)
 

@@ -37,7 +37,7 @@ _NUMBER_PATTERN = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
 class Checkpoint(Generic[W]):
     """A checkpoint: a ``run`` after its ``disturbances``, about to take ``step``.
 
-    ``held`` lists the delayed lanes, as in :class:`FairWork`.
+    ``held`` lists the delayed lanes, as in :class:`DelayScheduler`.
     """
 
     run: Run[W]

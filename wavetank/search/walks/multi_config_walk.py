@@ -48,7 +48,8 @@ class StrategyMix:
 
     - ``paced``: actions of the paced walk per action of the plain walk.
     - ``plain_first``: actions of the plain walk before pacing starts; it finds shallow bugs sooner.
-    - ``recovery_share``: recovery actions per step, besides those of the phases that paced runs trigger.
+    - ``recovery_share``: recovery actions per step, besides those of the phases that paced runs
+      trigger.
     - ``rounds``: fair rounds until the system is operational, for example has a leader.
     - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
       configurations.

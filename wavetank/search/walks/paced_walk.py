@@ -91,8 +91,8 @@ class PacedWalk(Generic[W]):
     """An endless iterable of runs from ``start``, each stopped at its end or its first finding.
 
     The runs share the coverage targets in ``pool`` with other walks, and get a recovery where it
-    may reveal a violation. ``rounds`` is the number of recovery rounds before the initial state counts
-    as converged.
+    may reveal a violation. ``rounds`` is the number of recovery rounds before the initial state
+    counts as converged.
     """
 
     def __init__(self, start: Run[W], pool: RunPool[W], random: Random, rounds: int = 0) -> None:

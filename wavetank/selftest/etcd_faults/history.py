@@ -8,7 +8,7 @@ one of these values of ``f``:
 - ``watch-opened``, ``watch-events``, ``watch-progress``, ``watch-cancelled``: watch requests and
   responses.
 - ``lease-granted``, ``lease-renewed``, ``lease-alive``, ``lease-gone``: responses to a holder.
-- ``"calm"``, ``"unrest"``: whether all members respond in one term. A lease expires late only after
+- ``"calm"``, ``unrest``: whether all members respond in one term. A lease expires late only after
   more than 3 s of such stability.
 - ``stored``, ``compacted``: each member's final changes and hash; the compaction that follows.
 - ``began``, ``interrupted``, ``heal``, a fault's name: the run itself.

@@ -55,9 +55,7 @@ def _format_finding(run: Run[Any]) -> str:
 def _replay_enabled_actions(
     model_name: str, config: Any, actions: tuple[Action, ...], recovers: bool = True
 ) -> str:
-    """Run the actions that are enabled. If one is not, the recovery phase runs even without
-    ``recovers``.
-    """
+    """Run the enabled actions. If one is disabled, recovery runs even without ``recovers``."""
     run = Run(model_named(model_name), config, checker_for_model(model_name))
     if (
         not run.findings

@@ -196,7 +196,7 @@ def test_figure_2_leaders_heartbeats_carry_commit_not_applied_index() -> None:
 
 
 def test_figure_2_leaders_resend_commit_index_after_a_capped_heartbeat() -> None:
-    """Figure 2, leaders (etcd): the commit index last sent counts, and it is behind the leader's."""
+    """Figure 2, leaders (etcd): the commit index last sent counts, though it is out of date."""
     made = leader_acked_by(2, 3, of=disk_with_terms((1,)))
     made.proposes("x")
     made.receives(ack(2, 2, 3))

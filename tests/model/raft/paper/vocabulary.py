@@ -340,7 +340,7 @@ def only_message(messages: Iterable[Message]) -> Message:
 def conf_change(
     *singles: tuple[ChangeType, int], how: ConfChangeTransition = ConfChangeTransition.AUTO
 ) -> ConfChange:
-    """``change((ADD, 4), (REMOVE, 1))``."""
+    """``conf_change((ADD, 4), (REMOVE, 1))``."""
     return ConfChange(tuple(ConfChangeSingle(kind, peer) for kind, peer in singles), how)
 
 

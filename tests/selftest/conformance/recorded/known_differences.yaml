@@ -1,8 +1,8 @@
 # Every difference between the model and the recordings in this folder, by cause.
 # `recordings` gives, for each file and case, the differing steps of a request sequence, or the first
-# differing round of a scenario or line of a scene. tests/conform/test_known_differences.py fails for
+# differing round of a scenario or line of a scene. tests/selftest/conformance/test_known_differences.py fails for
 # a difference that is not listed, and for a listed one that is gone.
-# The kubelet's differences are the `differs` entries of wavetank/conform/kubelet/stories.yaml.
+# The kubelet's differences are the `differs` entries of wavetank/selftest/conformance/kubelet/stories.yaml.
 
 # -- Validation
 

@@ -115,7 +115,7 @@ def run_search(
     An interrupt stops the search like a limit. A second interrupt stops it at once, leaving the
     previous checkpoint. With ``exact``, whole states are compared instead of fingerprints. Both
     ``exact`` and a depth-limited depth-first search require one worker and no checkpoint.
-    Propagates :class:`DoesNotApply` from the state space.
+    Propagates :class:`ReductionFailed` from the state space.
     """
     with ExitStack() as stack:
         stack.enter_context(hang_watchdog())

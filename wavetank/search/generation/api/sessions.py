@@ -2,8 +2,8 @@
 
 A session is either written in ``sessions.yaml``, or derived from the sample objects: ``kinds-N``
 takes each through its life cycle and updates its fields, and ``fields-N`` creates their variants
-(``probes``). ``schemas`` tries each keyword of a custom resource's schema. Sessions hold no
-expected results.
+(``field_overrides``). ``schemas`` tries each keyword of a custom resource's schema. Sessions hold
+no expected results.
 """
 
 from __future__ import annotations

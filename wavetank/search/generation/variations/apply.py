@@ -1,7 +1,7 @@
 """Chooses variations and applies them to a draft.
 
-Each group is one choice, ``apply_variation.GROUP``, and a recipe may join several of its options
-with ``+``. ``apply_variation.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``,
+Each group is one choice, ``vary.GROUP``, and a recipe may join several of its options
+with ``+``. ``vary.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``,
 ``field`` has the boundary values and ``rule`` the placement rules.
 
 An initial object stays as it was if a variation would make it invalid. An edit may be invalid.

@@ -98,7 +98,7 @@ def _generate_steps(theme: Any, random: Random, stage: ScenarioClient, number: i
 def expand_steps(
     line: Any, stage: ScenarioClient, number: int, random: Random | None = None
 ) -> list[Any]:
-    """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
+    """Expand ``[head, body]`` into arguments for ``ScenarioClient.move`` in this round.
 
     Without ``random``, ``one`` selects the first matching object.
     """

@@ -1,6 +1,6 @@
 """Replays recorded requests through the typed interface that the model's controllers use.
 
-Typed responses have less detail (``Terms.in_full``), so only a summary of each response is
+Typed responses have less detail (``HandlerOptions.in_full``), so only a summary of each response is
 compared. The write of a typed request is visible to a GET directly after it, and is then discarded.
 """
 

@@ -57,9 +57,7 @@ DEFAULT_ACTION_WEIGHTS = (
     ("change_conf", 1),
     ("crash", 0.15),
 )
-"""Default weights of the actions. Any other action that a plan does not name has
-:data:`FALLBACK_ACTION_WEIGHT`.
-"""
+"""Default action weights. Others that a plan does not name have :data:`FALLBACK_ACTION_WEIGHT`."""
 
 FALLBACK_ACTION_WEIGHT = 0.3
 

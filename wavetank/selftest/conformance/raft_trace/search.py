@@ -70,9 +70,7 @@ class ClusterHypothesis:
 
 
 def with_lookahead(events: Sequence[TracingEvent]) -> Iterator[Sequence[TracingEvent]]:
-    """Yield each event with the same node's next events: all of them after InitState, otherwise
-    :data:`LOOKAHEAD_EVENTS`.
-    """
+    """Yield each event with its node's next :data:`LOOKAHEAD_EVENTS`; with all after InitState."""
     by_node: dict[int, list[TracingEvent]] = defaultdict(list)
     for event in events:
         by_node[event.node].append(event)

@@ -2,8 +2,8 @@
 
 A scene consists of lines, and a line of moves separated by ``;``. ``Pod a cpu=1 on=n1`` creates or
 changes an object, using the macros in ``words.yaml``. ``n{1..3}`` repeats a move for each number,
-which its arguments can use as ``#``. The other moves are those of ``Store.move``, and ``wait`` and
-``next``.
+which its arguments can use as ``#``. The other moves are those of ``SceneStore.move``, and ``wait``
+and ``next``.
 
 The objects of the first line exist before the program starts. Further moves:
 

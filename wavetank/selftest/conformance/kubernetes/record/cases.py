@@ -14,7 +14,7 @@ Steps:
 - ``HOLD text``, ``RELEASE``: the next request pauses before writing an etcd key that contains text.
 - ``LAG``, ``FOLLOW``: in between, the server's caches receive no events.
 - ``COMPACT``: compacts etcd. Events, which have no watch cache, show the effect.
-- ``WAIT``, ``WAIT 2``, ``NEXT_SECOND_STEP``, ``OTHERS``: wait for the caches, for two seconds, for
+- ``WAIT``, ``WAIT 2``, ``SECOND``, ``OTHERS``: wait for the caches, for two seconds, for
   the clock to advance, or for the server's own controllers.
 - ``MANAGED``, ``WARNINGS``: also compare managed fields, or warnings.
 - ``PLUGINS +ServiceAccount -Priority``: use a server with other admission plugins.

@@ -21,7 +21,7 @@ class EtcdProxy:
     """A proxy that listens at ``address`` until it is closed.
 
     The next transaction that contains the bytes ``wanted`` sets ``is_holding`` and waits for
-    ``may_write``. Watch responses wait for ``can_catch_up_with_etcd``.
+    ``may_write``. Watch responses wait for ``may_follow``.
     """
 
     def __init__(self, etcd: str) -> None:

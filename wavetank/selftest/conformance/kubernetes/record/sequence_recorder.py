@@ -1,8 +1,8 @@
 """Records one sequence: sends requests to the real API server and stores them with the responses.
 
-Values are normalised as :class:`Names` expects: UIDs are numbered in order, resourceVersions are
-counted from the namespace's, and the server's times become ``<time>``. A watch is read when the
-sequence is written out, and events after its position in the sequence are dropped.
+Values are normalised as :class:`ServerValueMapping` expects: UIDs are numbered in order,
+resourceVersions are counted from the namespace's, and the server's times become ``<time>``. A watch
+is read when the sequence is written out, and events after its position in the sequence are dropped.
 """
 
 from __future__ import annotations

@@ -182,9 +182,7 @@ def admission(tape: SequenceRecorder, random: Random) -> None:
 
 
 def unusual_requests(tape: SequenceRecorder, random: Random) -> None:
-    """Send invalid and unusual paths, options and bodies. None of these requests writes
-    anything.
-    """
+    """Send invalid and unusual paths, options and bodies. None of them writes anything."""
     for objects in _group_by_kind(load_samples("small", tape.namespace)):
         obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
