@@ -9,8 +9,7 @@ from xml.etree import ElementTree as Xml
 import pytest
 
 from tests.checks.pairs import SERVICE, THREE, budget, job, nodes, shop
-from wavetank.checks import runner
-from wavetank.checks.entry_point import check
+from wavetank.checks import entry_point, runner
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
 from wavetank.checks.rules.claims import check_claims
@@ -191,7 +190,7 @@ def test_sarif_has_what_github_requires(check):
 def test_any_finding_has_a_location_and_is_well_formed_xml():
     Path("app.yaml").write_text(DANGLING)
     odd = ManifestFinding("odd", ("a\x1b[2J\x00 \ud800 <é>",), "none", Severity.WARNING)
-    checked = evolve(check(["app.yaml"], budget="1"), causes=(odd,))
+    checked = evolve(entry_point.check(["app.yaml"], budget="1"), causes=(odd,))
     assert json.loads(format_sarif(checked))["runs"][0]["results"][0]["locations"]
     suite = Xml.fromstring(format_junit(checked, Severity.WARNING).encode())
     assert suite.find("testcase/failure").get("message") == r"a\x1b[2J\x00 \ud800 <é>"
@@ -217,7 +216,7 @@ def test_an_interrupt_keeps_the_findings_so_far(check, monkeypatch):
 
 def test_a_job_with_many_completions_is_simulated_with_few():
     Path("app.yaml").write_text(job("completions: 1000, parallelism: 2,"))
-    checked = check(["app.yaml"], budget="1")
+    checked = entry_point.check(["app.yaml"], budget="1")
     (simulated,) = (obj for obj in checked.config.objects if obj.kind == "Job")
     assert 2 < simulated.spec.completions < 10
     assert not checked.problems and not checked.is_undecided

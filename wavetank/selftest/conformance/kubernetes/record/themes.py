@@ -18,6 +18,7 @@ from uuid import uuid4
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.kubernetes.record.client import (
     RandomClient,
     collection_path_of,
@@ -31,7 +32,6 @@ from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
 )
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
 from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
-from wavetank.model.stored_names import stored_name
 
 REQUESTS_PER_SEQUENCE = 25
 """Approximate number of requests in a sequence."""
