@@ -14,8 +14,8 @@ from tempfile import TemporaryDirectory
 from time import process_time
 
 from side_by_side import main
-from tests.whatif.dumps import apart, budget, node, pods, spread
 
+from tests.checks.whatif.dumps import apart, budget, node, pods, spread
 from wavetank.manifests.dump import read_dump
 
 NODES, REPLICAS, DRAINED = 1000, 10, 15

@@ -22,7 +22,7 @@ from wavetank.selftest.mutants.requests import MutationTestRequest
 def mistakes() -> Iterator[Mutation]:
     """Yield each mutant, applied at the first occurrence of the original text in its file."""
     for row in Path(__file__).with_suffix(".txt").read_text().splitlines()[2:]:
-        name, module, right, wrong = row.split(" | ")
+        name, module, right, wrong = row.replace(r"\n", "\n").split(" | ")
         text = read_model_source(file := f"model/{module}.py")
         start = text.index(right)
         line = text.count("\n", 0, start) + 1

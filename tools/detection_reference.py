@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import runpy
 import sys
+import warnings
 
 from cli_reference import ROOT, table, write_pages
 
@@ -34,7 +35,9 @@ The seed corpus was built to find [these](bugs.md).
 def render() -> str:
     """Return the page. Raise ``KeyError`` for the result of an unknown bug."""
     paths = ROOT.glob("benchmarks/release_notes/bugs/u*.py")
-    unseen = {bug.id: bug.title for bug in (runpy.run_path(str(path))["DEFECT"] for path in paths)}
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        bugs = [runpy.run_path(str(path))["DEFECT"] for path in paths]  # they use former names
+    unseen = {bug.id: bug.title for bug in bugs}
     known = {each.id: each.name for each in all_defects()}
     with (ROOT / "benchmarks/detection.csv").open(encoding="utf-8", newline="") as file:
         header, *rows = csv.reader(file)

@@ -166,7 +166,7 @@ class RequestsAvoidDeadPods(NetworkMachine):
     @rule(pick=st.integers(0, 1))
     def request(self, pick):
         if self.take(Ask("n3", "web.default:80", pick)):
-            seen = [each for each in self.cluster.observed if isinstance(each, Requested)]
+            seen = [each for each in self.current_run.observed if isinstance(each, Requested)]
             assert all(each.outcome.fate != "lost" for each in seen)
 
 

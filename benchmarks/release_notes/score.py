@@ -19,6 +19,7 @@ import runpy
 import subprocess
 import sys
 import time
+import warnings
 from collections import Counter
 from math import inf
 from pathlib import Path
@@ -156,6 +157,7 @@ def main() -> int:
     checkout = options.checkout.resolve()
     os.chdir(checkout)
     sys.path.insert(0, str(checkout))
+    warnings.simplefilter("ignore", DeprecationWarning)  # former names work in every checkout
     if options.check:
         return check(paths)
     if options.worker:

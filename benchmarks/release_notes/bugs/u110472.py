@@ -1,7 +1,7 @@
 """U110472: $deleteFromPrimitiveList replaces a list with the values that it should remove."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U110472",

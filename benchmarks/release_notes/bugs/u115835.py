@@ -1,7 +1,7 @@
 """U115835: The time in a preStop hook is not deducted from the pod's grace period."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115835",
@@ -13,13 +13,13 @@ DEFECT = Defect(
     faults="a preStop hook, and a container that is slow to stop",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.termination",
+            "wavetank.model.kubelet.stopping",
             "stop",
             "max(grace, hook + LEFT_AFTER_HOOK)",
             "hook + max(grace, LEFT_AFTER_HOOK)",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.termination",
+            "wavetank.model.kubelet.stopping",
             "stop",
             "yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)",
             (

@@ -1,7 +1,7 @@
 """U116408: A pod does not fit on a node that is overcommitted in a resource it does not use."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116408",

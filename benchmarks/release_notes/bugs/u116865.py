@@ -1,7 +1,7 @@
 """U116865: A no-op server-side apply with a null creationTimestamp changes the resourceVersion."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116865",
@@ -27,7 +27,7 @@ DEFECT = Defect(
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.updates",
+            "wavetank.model.apiserver.change",
             "_written",
             "same_but_for_times(stored, changed)",
             'terms.manager != "compares-times" and same_but_for_times(stored, changed)',

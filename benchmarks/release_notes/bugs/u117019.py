@@ -1,7 +1,7 @@
 """U117019: A restarted kubelet never finishes deleting a pod that is already terminal."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117019",

@@ -1,7 +1,7 @@
 """U117194: PreEnqueue plugins do not run for a pod that comes from the backoff queue."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117194",

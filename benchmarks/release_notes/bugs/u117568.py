@@ -1,7 +1,7 @@
 """U117568: A strategic merge patch of an absent field adds the values that carry a directive."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117568",

@@ -1,7 +1,7 @@
 """U117677: The quota controller counts no pods for a quota with PriorityClass in spec.scopes."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117677",

@@ -1,7 +1,7 @@
 """U118413: The backoff for a deleted Job pod starts at the sync instead of at the deletion."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U118413",

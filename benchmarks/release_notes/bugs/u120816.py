@@ -1,7 +1,7 @@
 """U120816: An unreachable node gets its NoExecute taint one monitor period late."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U120816",

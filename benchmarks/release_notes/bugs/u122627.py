@@ -1,7 +1,7 @@
 """U122627: A pod rejected by topology spread is not retried when a pod is bound or relabelled."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122627",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="another pod is bound or relabelled, which evens out the skew",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.queueing_hints",
+            "wavetank.model.scheduler.hints",
             "spread_changes",
             "    own = pod.spec.topology_spread_constraints\n",
             (

@@ -1,7 +1,7 @@
 """U124063: A hard node-pressure eviction gives the pod its whole termination grace period."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124063",
@@ -32,7 +32,7 @@ DEFECT = Defect(
             "    memory: Memory = yield Recall()",
             (
                 "            from wavetank.model.machines.commands import Inspect, Note\n"
-                "            from wavetank.model.machines.container_timeline import told_to_stop\n"
+                "            from wavetank.model.machines.life import told_to_stop\n"
                 "\n"
                 "            evicted = (yield Inspect()).pods[uid]\n"
                 "            grace = pods[uid].spec.termination_grace_period_seconds\n"

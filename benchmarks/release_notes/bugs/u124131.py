@@ -1,7 +1,7 @@
 """U124131: A mirrored EndpointSlice is not replaced after its labels are changed."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124131",

@@ -1,7 +1,7 @@
 """U124798: The Job controller removes its finalizer from a pod that another kind controls."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124798",

@@ -1,7 +1,7 @@
 """U125271: The baseline pod security level admits probes and hooks that name a host."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125271",

@@ -1,7 +1,7 @@
 """U125317: A no-op server-side apply that contains an empty map changes the resourceVersion."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125317",
@@ -28,7 +28,7 @@ DEFECT = Defect(
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.updates",
+            "wavetank.model.apiserver.change",
             "_written",
             "same_but_for_times(stored, changed)",
             'terms.manager != "compares-times" and same_but_for_times(stored, changed)',

@@ -1,7 +1,7 @@
 """U125359: Endpoints that are recreated while the controller is down lose their mirrored slice."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125359",
@@ -18,7 +18,7 @@ DEFECT = Defect(
             "    writes: list[Request] = []\n",
             (
                 "    writes: list[Request] = []\n"
-                "    from wavetank.model.client.effects import Recall, Remember\n"
+                "    from wavetank.model.client.asks import Recall, Remember\n"
                 "\n"
                 "    tracked = (yield Recall()) or frozenset()\n"
             ),

@@ -1,7 +1,7 @@
 """U125404: A pod's IP is briefly removed from its status before the pod becomes terminal."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125404",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="the containers of a pod finish",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.status_manager",
+            "wavetank.model.kubelet.reporting",
             "report",
             "    if not gates_of(pod):\n",
             (

@@ -1,7 +1,7 @@
 """U125546: A Job's status.ready includes the pods that the same sync deleted."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125546",

@@ -1,7 +1,7 @@
 """U125675: Endpoints stay wrong if a pod's readiness changes back while their cache lags."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125675",

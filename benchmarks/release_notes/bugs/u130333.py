@@ -1,7 +1,7 @@
 """U130333: The Job controller creates a pod for a Job that it has just finished."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130333",

@@ -1,7 +1,7 @@
 """U130909: The rolling update of a Parallel StatefulSet ignores minReadySeconds."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130909",

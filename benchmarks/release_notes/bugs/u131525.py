@@ -1,7 +1,7 @@
 """U131525: A CronJob is rejected if a pod failure policy pattern omits its status."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131525",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="an onPodConditions pattern without status in a CronJob",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.body_decoding",
+            "wavetank.model.apiserver.reading",
             "read_object",
             ("    try:\n        obj = decode_object("),
             (

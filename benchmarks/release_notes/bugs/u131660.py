@@ -1,7 +1,7 @@
 """U131660: A failed subrequest for all devices keeps some, so the next alternative fails."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131660",

@@ -1,7 +1,7 @@
 """U131790: A StatefulSet with an invalid pod spec is accepted, and can create no pods."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131790",
@@ -23,7 +23,7 @@ DEFECT = Defect(
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.strict_validation",
+            "wavetank.model.apiserver.strictness",
             "causes_of_sent",
             "yield from asked_of_clients(",
             (

@@ -1,7 +1,7 @@
 """U132109: A recreated Job inherits the pod failure backoff of the deleted Job."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132109",

@@ -1,7 +1,7 @@
 """U132467: Server-side apply creates a custom resource while its definition is terminating."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132467",

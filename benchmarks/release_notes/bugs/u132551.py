@@ -1,7 +1,7 @@
 """U132551: A pod with pod-level resources is rejected if a container requests another kind."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132551",

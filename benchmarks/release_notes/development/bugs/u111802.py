@@ -1,7 +1,7 @@
 """U111802: The API server accepts a topology spread constraint with an invalid selector."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U111802",

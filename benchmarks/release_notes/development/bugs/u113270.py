@@ -1,7 +1,7 @@
 """U113270: A StatefulSet does not recreate the missing claim of a pending pod."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U113270",

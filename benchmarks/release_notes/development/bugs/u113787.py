@@ -1,7 +1,7 @@
 """U113787: A DaemonSet's status is not updated while the creation of a pod fails."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U113787",

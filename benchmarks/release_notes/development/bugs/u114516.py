@@ -1,7 +1,7 @@
 """U114516: A Job replaces its failed pods without a backoff delay."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114516",

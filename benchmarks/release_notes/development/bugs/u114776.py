@@ -1,7 +1,7 @@
 """U114776: A CSI volume cannot refer to a Secret whose name is longer than 63 characters."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114776",

@@ -2,8 +2,8 @@
 annotation.
 """
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116089",
@@ -17,12 +17,12 @@ DEFECT = Defect(
     faults="a claim names its class in the beta annotation, and there is a default class",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.persistent_volume",
+            "wavetank.model.controllers.binding",
             "reconcile",
             "    node = None\n",
             (
                 "    if not named and not candidates:\n"
-                "        from wavetank.model.api.volume_binding import class_name as class_in\n"
+                "        from wavetank.model.api.claims import class_name as class_in\n"
                 "\n"
                 "        if claim.spec.storage_class_name is None and class_in(claim) is "
                 "not None:\n"

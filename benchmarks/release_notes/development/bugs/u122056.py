@@ -1,7 +1,7 @@
 """U122056: The disruption controller drops other writers' conditions when it updates a budget."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122056",

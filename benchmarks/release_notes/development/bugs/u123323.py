@@ -2,8 +2,8 @@
 Always.
 """
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U123323",
@@ -15,7 +15,7 @@ DEFECT = Defect(
     faults="a sidecar exits in a pod with the restart policy Never or OnFailure",
     edits=(
         SourceEdit(
-            "wavetank.model.api.update_validation",
+            "wavetank.model.api.change_rules",
             "pod_status_change",
             "    terminated = {",
             (

@@ -1,7 +1,7 @@
 """U129174: A LoadBalancer Service cannot expose port 10250."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129174",

@@ -1,7 +1,7 @@
 """U129301: A negative revisionHistoryLimit crashes the StatefulSet controller."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129301",

@@ -1,7 +1,7 @@
 """U135392: The affinity, spread and volume limit hints ignore the removal of a nominated pod."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135392",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a nominated pod that blocks another through inter-pod rules is deleted",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.queueing_hints",
+            "wavetank.model.scheduler.hints",
             "_pods_change",
             "a_pod_leaves(pod, event) and",
             "a_pod_leaves(pod, event) and bool(event.old.spec.node_name) and",

@@ -1,7 +1,7 @@
 """U135394: A pod that inter-pod affinity rejected is not requeued when its own labels change."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135394",

@@ -1,7 +1,7 @@
 """U135428: A StatefulSet counts a pod as available up to minReadySeconds late."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135428",

@@ -1,7 +1,7 @@
 """U137146: A restarted kubelet does not restart the crashed containers beside a probed sidecar."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U137146",
