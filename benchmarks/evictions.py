@@ -7,15 +7,16 @@ Each node has ten pods, and each ten pods have a ReplicaSet and a PodDisruptionB
 
 import gc
 import json
-import warnings
-from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from time import process_time
 
 from side_by_side import main
 
-from tests.checks.whatif.dumps import apart, budget, node, pods, spread
+from tests.checks.whatif.dumps import anti_affinity, budget, node, pods, zone_spread
+from wavetank.checks.whatif.load import load_cluster
+from wavetank.checks.whatif.node_operations import drain_nodes
+from wavetank.checks.whatif.simulation import SimulatedCluster
 from wavetank.manifests.dump import read_dump
 
 NODES, REPLICAS, DRAINED = 1000, 10, 15
@@ -26,26 +27,22 @@ def dump() -> str:
     for number in range(NODES):
         app = f"app{number}"
         on = " ".join(f"n{(number * REPLICAS + n) % NODES}" for n in range(REPLICAS))
-        rule = {0: apart(app), 1: spread(app)}.get(number % 10, {})
+        rule = {0: anti_affinity(app), 1: zone_spread(app)}.get(number % 10, {})
         items += pods(app, on, (100 + 50 * (number % 9)) / 1000, **rule)
         items.append(budget(app, maxUnavailable="20%"))
     return json.dumps({"apiVersion": "v1", "items": items, "kind": "List"})
 
 
 def measure() -> dict[str, float]:
-    warnings.simplefilter("ignore", DeprecationWarning)  # these names exist in every release
-    load, running, events = (
-        import_module(f"wavetank.checks.whatif.{name}") for name in ("load", "running", "events")
-    )
     gc.set_threshold(200_000)
     with TemporaryDirectory() as folder:
         path = Path(folder, "dump.json")
         path.write_text(dump())
-        cluster = running.Running(load.cluster_of(read_dump([str(path)])), lambda _: None)
-    events.drain(["n999"], cluster)  # fills the caches
+        cluster = SimulatedCluster(load_cluster(read_dump([str(path)])), lambda _: None)
+    drain_nodes(["n999"], cluster)  # fills the caches
     began, before = process_time(), cluster.evictions
     for first in range(0, DRAINED, 5):
-        events.drain([f"n{4 * first + n}" for n in range(5)], cluster)
+        drain_nodes([f"n{4 * first + n}" for n in range(5)], cluster)
     return {"an eviction": 1000 * (process_time() - began) / (cluster.evictions - before)}
 
 

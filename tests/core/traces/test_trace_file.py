@@ -81,7 +81,7 @@ BAD = {
     "wrong evidence": (_trace_json_with(evidence=[1]), "$.evidence: expected a list of strings"),
     "wrong made_by": (_trace_json_with(made_by={"python": 3}), "$.made_by"),
     "unknown model": (
-        _trace_json_with(**{"layer": "raff"}),
+        _trace_json_with(**{"layer": "raff"}),  # noqa: PIE804 (the stored key)
         "$.layer: unknown model 'raff'; did you mean 'raft'",
     ),
     "unknown defect": (_trace_json_with(defect="R222"), "$.defect: unknown defect 'R222'"),

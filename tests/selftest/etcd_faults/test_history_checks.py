@@ -70,7 +70,7 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
         lambda said: said.update(revision=10_000),
     ),
     "etcd_lease_never_expires_early": ("lease-granted", bool, lambda said: said.update(ttl=60)),
-    "etcd_lease_expires_on_time": ("fault-free", bool, lambda said: said.update(seconds=60)),
+    "etcd_lease_expires_on_time": ("calm", bool, lambda said: said.update(seconds=60)),
     "etcd_acknowledged_write_is_durable": (
         "written",
         bool,

@@ -17,7 +17,7 @@ DEFECT = Defect(
             "woken",
             "            hints = [",
             (
-                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "            from wavetank.model.api.selectors import untolerated\n"
                 "\n"
                 '            affected = {"NodeUnschedulable"}\n'
                 '            if (event.kind, event.type) == ("Node", "ADDED") and '

@@ -21,7 +21,7 @@ DEFECT = Defect(
             "woken",
             "            hints = [",
             (
-                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "            from wavetank.model.api.selectors import untolerated\n"
                 "\n"
                 '            affected = {"InterPodAffinity", "VolumeBinding", '
                 '"VolumeZone", "VolumeRestrictions", "NodeVolumeLimits", '
