@@ -80,8 +80,8 @@ BAD = {
     "wrong type": (_trace_json_with(actions={}), "$.actions"),
     "wrong evidence": (_trace_json_with(evidence=[1]), "$.evidence: expected a list of strings"),
     "wrong made_by": (_trace_json_with(made_by={"python": 3}), "$.made_by"),
-    "unknown layer": (
-        _trace_json_with(layer="raff"),
+    "unknown model": (
+        _trace_json_with(**{"layer": "raff"}),  # noqa: PIE804 (the stored key)
         "$.layer: unknown model 'raff'; did you mean 'raft'",
     ),
     "unknown defect": (_trace_json_with(defect="R222"), "$.defect: unknown defect 'R222'"),
@@ -124,7 +124,7 @@ BAD = {
         "$.evidence[0]: expected text, found the character '\\x1b'",
     ),
     "half a character": (_trace_json_with(driver="\ud800"), "$.driver: expected text"),
-    "no world": (
+    "a configuration of the wrong type": (
         _trace_json_with(config={"members": "three"}),
         "$.config.members: expected a whole number, found 'three'",
     ),

@@ -1,7 +1,7 @@
 """U122288: A pod that found only cordoned nodes is not requeued when a new node loses its taint."""
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122288",
@@ -17,7 +17,7 @@ DEFECT = Defect(
             "woken",
             "            hints = [",
             (
-                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "            from wavetank.model.api.selectors import untolerated\n"
                 "\n"
                 '            affected = {"NodeUnschedulable"}\n'
                 '            if (event.kind, event.type) == ("Node", "ADDED") and '

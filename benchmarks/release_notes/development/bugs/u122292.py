@@ -2,8 +2,8 @@
 taint.
 """
 
-from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122292",
@@ -21,7 +21,7 @@ DEFECT = Defect(
             "woken",
             "            hints = [",
             (
-                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "            from wavetank.model.api.selectors import untolerated\n"
                 "\n"
                 '            affected = {"InterPodAffinity", "VolumeBinding", '
                 '"VolumeZone", "VolumeRestrictions", "NodeVolumeLimits", '

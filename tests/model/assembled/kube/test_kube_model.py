@@ -1,4 +1,4 @@
-"""The kube layer as a whole: deterministic, sound shortcuts, survives anything, calms down."""
+"""The kube model as a whole: it is deterministic, its shortcuts are sound, and it recovers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ CONFIG = evolve(
 
 
 def walk(seed: int, draws: float = 400):
-    """Worlds of a random walk, each with the action that is about to be taken."""
+    """States of a random walk, each with the action that is about to be taken."""
     random, sampler = Random(seed), ActionSampler(KUBE)
     state = KUBE.start(CONFIG)
     while True:

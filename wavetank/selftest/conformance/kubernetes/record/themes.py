@@ -18,6 +18,7 @@ from uuid import uuid4
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.kubernetes.record.client import (
     RandomClient,
     collection_path_of,
@@ -180,10 +181,8 @@ def admission(tape: SequenceRecorder, random: Random) -> None:
     tape.ask("GET", f"/api/v1/namespaces/{tape.namespace}/resourcequotas")
 
 
-def oddities(tape: SequenceRecorder, random: Random) -> None:
-    """Send invalid and unusual paths, options and bodies. None of these requests writes
-    anything.
-    """
+def unusual_requests(tape: SequenceRecorder, random: Random) -> None:
+    """Send invalid and unusual paths, options and bodies. None of them writes anything."""
     for objects in _group_by_kind(load_samples("small", tape.namespace)):
         obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
@@ -250,8 +249,8 @@ def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> Non
 
 
 THEMES: Mapping[str, Callable[[SequenceRecorder, Random], None]] = {
-    theme.__name__: theme
-    for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
+    stored_name(theme): theme
+    for theme in (lives, kinds, fields, custom, admission, unusual_requests, rules, watches)
 } | {name: partial(run_scripted_theme, name) for name in SCRIPTED_THEMES if name != "parts"}
 
 
