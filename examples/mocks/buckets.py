@@ -1,7 +1,7 @@
 """An operator that creates a cloud bucket for each Website, and a second one after a crash.
 
     wavetank hunt --operator examples/mocks/buckets.py examples/operator \
-        --with examples/mocks/cloud.py --faults killed
+        --with examples/mocks/cloud.py --faults crash
 
 The fix is to list the buckets first, or to send an idempotency token.
 """

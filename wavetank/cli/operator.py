@@ -27,6 +27,7 @@ from wavetank.core.extensions import (
 )
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.script_words import Notation
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
@@ -106,13 +107,14 @@ def _build_python_runner(operator: str, old: str | None) -> Any:
 def excluded_faults(options: argparse.Namespace) -> tuple[str, ...]:
     """Return the fault types that ``--faults`` leaves out. Raises ``BadInput``."""
     from wavetank.programs.serve.fault_schedule import FAULT_TYPES
+    from wavetank.programs.serve.faults import stored_fault_name
 
     known = sorted({way.what for ways in FAULT_TYPES.values() for way in ways})
-    injected = parse_fault_kinds("all" if options.faults is None else options.faults, known)
-    for name in options.without:
-        if name not in known:
-            raise BadInput(f"--without {name}: unknown fault; choose from: {', '.join(known)}")
-    return (*options.without, *(name for name in known if name not in injected))
+    injected = parse_fault_kinds(
+        "all" if options.faults is None else options.faults, known, Notation.FAULT
+    )
+    without = (stored_fault_name("--without", name, known) for name in options.without)
+    return (*without, *(name for name in known if name not in injected))
 
 
 def selected_invariants(text: str | None) -> tuple[str, ...] | None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.streams import escape_control_sequences
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.script_words import Notation, standard_word
 from wavetank.search.hunts import DRIVER_ALIASES
 from wavetank.search.hunts.budget import Budget, parse_seconds
 
@@ -209,22 +210,28 @@ def restrictions_from_options(options: argparse.Namespace) -> Restrictions:
     )
 
 
-def parse_fault_kinds(text: str, known: Collection[str]) -> tuple[str, ...]:
+def parse_fault_kinds(
+    text: str, known: Collection[str], notation: Notation | None = None
+) -> tuple[str, ...]:
     """Parse ``--faults`` where faults have no limit per run: ``all``, ``none`` or a list.
 
-    Returns members of ``known``. Raises ``BadInput``.
+    Returns members of ``known``, which may be stored words of a ``notation``. Raises ``BadInput``.
     """
     from wavetank.core.variants.restrictions import fault_label, parse_names
 
     labelled = {fault_label(name): name for name in known}
+    offered = list(labelled)
+    if notation is not None:
+        labelled |= {standard_word(notation, name): name for name in known}
+        offered = sorted(standard_word(notation, name) for name in known)
     names = known if text.strip() == "all" else parse_names(text)
     for name in names:
         if "=" in name:
             raise BadInput(f"--faults {truncate_name(name)}: these faults take no count")
         if fault_label(name) not in labelled:
             raise BadInput(
-                f"--faults: unknown fault {truncate_name(name)!r}{did_you_mean(name, labelled)}; "
-                f"choose from: {', '.join(labelled)}, all, none"
+                f"--faults: unknown fault {truncate_name(name)!r}{did_you_mean(name, offered)}; "
+                f"choose from: {', '.join(offered)}, all, none"
             )
     return tuple(labelled[fault_label(name)] for name in names)
 

@@ -28,6 +28,7 @@ from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.script_words import Notation
 from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
 from wavetank.invariants.plurals import format_count
 
@@ -138,7 +139,7 @@ def register_command(commands: Any) -> None:
     add(
         "--faults",
         metavar="FAULT,...",
-        help="Inject these faults at random: all, none, or a list such as lost,conflict "
+        help="Inject these faults at random: all, none, or a list such as lose_answer,conflict "
         "(default: none)",
     )
     add("--seed", type=int, metavar="N", help="Seed the random faults (default: 0)")
@@ -148,8 +149,8 @@ def register_command(commands: Any) -> None:
         action="append",
         default=[],
         metavar="FAULT[@N][:REQUEST]",
-        help="Inject one fault at a fixed point: lost, lost@2 at the second opportunity, or "
-        "lost:'PUT */web' for a matching request (repeatable)",
+        help="Inject one fault at a fixed point: lose_answer, lose_answer@2 at the second "
+        "opportunity, or lose_answer:'PUT */web' for a matching request (repeatable)",
     )
     add(
         "--fault-client",
@@ -294,7 +295,7 @@ def _random_fault_settings(options: argparse.Namespace) -> tuple[int | None, tup
             return int(options.faults), ()  # the old spelling, --faults SEED
     types = (each for sort, group in FAULT_TYPES.items() if sort != USER_CATEGORY for each in group)
     known = sorted({each.what for each in types if each.is_drawn} - set(OPERATOR_ONLY_FAULTS))
-    wanted = parse_fault_kinds(options.faults, known)
+    wanted = parse_fault_kinds(options.faults, known, Notation.FAULT)
     is_named = options.faults.strip() != "all" and LEADER_LOSS.what in wanted
     if is_named and MODEL_NAMES[options.model] != "full":
         raise BadInput(f"--faults {LEADER_LOSS.what} needs a replicated etcd; add --model full")

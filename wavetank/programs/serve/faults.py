@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from attrs import define, evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.script_words import Notation, standard_word, stored_word
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.apiserver.options import bool_query_param, parse_query
@@ -306,7 +307,7 @@ class FaultOptions:
         """
         if self.seed is None and not self.given:
             return None
-        without = (*OPERATOR_ONLY_FAULTS, *self.without)
+        without = (*OPERATOR_ONLY_FAULTS, *(stored_word(Notation.FAULT, e) for e in self.without))
         if not is_replicated:
             if any(each.what == LEADER_LOSS.what for each in self.given):
                 raise BadInput(
@@ -336,28 +337,29 @@ def _fault_types_by_name(*sorts: str) -> dict[str, tuple[str, FaultType]]:
 
 
 def validate_fault_names(names: Iterable[str]) -> tuple[str, ...]:
-    """Return the names as a tuple. Raises ``BadInput`` for an unknown fault type."""
+    """Return the stored names of fault types. Raises ``BadInput`` for an unknown one."""
     known = _fault_types_by_name(WRITE_CATEGORY, READ_CATEGORY, WATCH_CATEGORY, CONTROLLER_CATEGORY)
-    for name in names:
-        if name not in known:
-            raise BadInput(_unknown_fault_message("--without", name, known))
-    return tuple(names)
+    return tuple(stored_fault_name("--without", name, known) for name in names)
 
 
-def _unknown_fault_message(option: str, name: str, known: Iterable[str]) -> str:
-    name = truncate_name(name)
-    choices = ", ".join(sorted(known))
-    return f"{option} {name}: unknown fault{did_you_mean(name, known)}; choose from: {choices}"
+def stored_fault_name(option: str, name: str, known: Collection[str]) -> str:
+    """Return the member of ``known`` that an option names. Raises ``BadInput`` if there is none."""
+    if (stored := stored_word(Notation.FAULT, name)) in known:
+        return stored
+    name, offered = truncate_name(name), sorted(standard_word(Notation.FAULT, e) for e in known)
+    raise BadInput(
+        f"{option} {name}: unknown fault{did_you_mean(name, offered)}; "
+        f"choose from: {', '.join(offered)}"
+    )
 
 
 def parse_fault(text: str) -> InjectedFault:
-    """Parse a fault such as ``lost@2:POST */pods`` (the second match). Raises ``BadInput``."""
+    """Parse a fault such as ``lose_answer@2:POST */pods`` (second match). Raises ``BadInput``."""
     head, _, shape = text.partition(":")
     name, _, number = head.partition("@")
     sorts = (READ_CATEGORY, WRITE_CATEGORY) if "GET" in shape else (WRITE_CATEGORY, READ_CATEGORY)
     fault_types = _fault_types_by_name(*sorts, WATCH_CATEGORY, CONTROLLER_CATEGORY)
-    if name not in fault_types:
-        raise BadInput(_unknown_fault_message("--fault", name, fault_types))
+    name = stored_fault_name("--fault", name, fault_types)
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):
         raise BadInput(f"--fault {truncate_name(text)}: expected a positive integer after the @")
     sort, fault_type = fault_types[name]

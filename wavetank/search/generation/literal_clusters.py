@@ -9,7 +9,7 @@ The recipe's ``manifests`` is a JSON object with these keys, all optional:
 - ``applies``: manifests that users may apply. The command ``edit N`` applies the Nth.
 - ``patches``, ``deletions``: the arguments of each ``ObjectPatch`` and ``ObjectDeletion``.
 - ``edits``: further edits, each one operation or a list of them. An operation is a manifest to
-  apply, ``{patch: KIND PATTERN, body: ...}`` or ``{delete: KIND PATTERN}``. Those two take the
+  apply, ``{patch: KIND PATTERN, with: ...}`` or ``{delete: KIND PATTERN}``. Those two take the
   other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
 - ``snapshot``: in place of nodes and objects, the lines of a snapshot (``snapshots.py``). Its words
   may also stand for an operation's manifest or, as ``to``, for the body of a patch.
@@ -26,6 +26,7 @@ import json
 from functools import reduce
 from typing import Any
 
+from wavetank.core.support.script_words import Notation, stored_word
 from wavetank.core.traces.codec import from_json_data
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.object_codec import prepare_for_storage
@@ -117,13 +118,25 @@ def _expand_shorthand_manifest(data: Manifest | str) -> Manifest:
     return data | build_manifest(data["kind"], "", metadata=data["metadata"])
 
 
+def edit_in_stored_words(edit: Any) -> Any:
+    """Return an edit as a recipe stores it. Raises ``ValueError`` if a patch has two bodies."""
+    if isinstance(edit, list):
+        return list(map(edit_in_stored_words, edit))
+    if not isinstance(edit, dict) or "patch" not in edit:
+        return edit
+    stored = {stored_word(Notation.LITERAL, key, is_command=False): edit[key] for key in edit}
+    if len(stored) < len(edit):
+        raise ValueError(f"patch {edit['patch']}: the body is given twice; keep only `with`")
+    return stored
+
+
 def _build_user_edit(draft: ClusterDraft, operations: Any) -> UserEdit:
     make: list[Action] = []
     revert: list[Action] = []
     for given in operations if isinstance(operations, list) else [operations]:
         each = snapshot_cases([given])[0][0] if isinstance(given, str) else given
         if "patch" in each or "delete" in each:
-            make.append(_patch_or_delete_action(draft, each))
+            make.append(_patch_or_delete_action(draft, edit_in_stored_words(each)))
             continue
         draft.later.append(_expand_shorthand_manifest(each))
         key = manifest_identity(draft.later[-1])

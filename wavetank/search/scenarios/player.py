@@ -25,7 +25,8 @@ shell patterns.
 - ``walk SEED N``: take N random steps of any kind.
 - ``stop``: as the last command, end the run here, without the recovery phase.
 - ``ACTION [WORD...] [@N]``: take the Nth enabled action of that name whose fields contain the
-  words, as in ``delete_pod @1``, ``scale web 3`` or ``drain n1``.
+  words, as in ``delete_pod @1``, ``scale web 3`` or ``drain n1``. ``patch`` and ``delete`` take
+  the actions ``patch_object`` and ``delete_object``.
 """
 
 from __future__ import annotations
@@ -45,6 +46,7 @@ from wavetank.core.runs.guards import GuardCache
 from wavetank.core.runs.request_sites import request_site_of
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
+from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.cluster.api_requests import configured_requests
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -155,10 +157,12 @@ class ScenarioPlayer:
             return
         if handler := _COMMAND_HANDLERS.get(name):
             handler(self, *words)
-        elif name in self._rows:
-            self._act(self._rows[name], words)
+        elif row := self._rows.get(name) or self._rows.get(stored_word(Notation.SCENARIO, name)):
+            self._act(row, words)
         elif name not in ("delay", STOP_COMMAND):
-            raise ValueError(f"unknown scenario command {command!r}")
+            known = *_COMMAND_HANDLERS, *self._rows, STOP_COMMAND
+            hint = unknown_command_hint(Notation.SCENARIO, name, known)
+            raise ValueError(f"unknown scenario command {command!r}{hint}")
 
     # Commands.
 

@@ -34,6 +34,7 @@ from attrs import evolve, field, frozen
 
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.control_plane import with_all_controllers_enabled
+from wavetank.search.generation.literal_clusters import edit_in_stored_words
 
 RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
@@ -170,7 +171,8 @@ def _parse_yaml_seed(name: str, data: dict[str, Any]) -> Scenario:
     branches = tuple(map(branch, data.pop("branches", ())))
     steps = data.pop("steps", TYPICAL_STEPS // 2 + TYPICAL_BRANCH_STEPS * len(branches))
     about = {"about": data.pop("about")} if "about" in data else {}
-    recipe = data.get("cluster") or {"manifests": json.dumps(data | {"edits": [*edits.values()]})}
+    data["edits"] = edit_in_stored_words([*edits.values()])
+    recipe = data.get("cluster") or {"manifests": json.dumps(data)}
     return Scenario(recipe | about, script, steps, True, branches=branches, name=name)
 
 

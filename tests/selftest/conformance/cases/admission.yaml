@@ -7,27 +7,27 @@ parts:
   - &a {name: a, image: a}
   - &b {name: b, image: b}
   - &bare {containers: [*a]}
-  - &try "POST pods?dryRun=All"
-  - &pod [POST pods, {metadata: *x, spec: *bare}]
-  - &small [POST pods, {metadata: *x, spec: {containers: [{<<: *a, resources: {requests: {cpu: 200m}, limits: {cpu: 400m}}}]}}]
+  - &try "create pods?dryRun=All"
+  - &pod [create pods, {metadata: *x, spec: *bare}]
+  - &small [create pods, {metadata: *x, spec: {containers: [{<<: *a, resources: {requests: {cpu: 200m}, limits: {cpu: 400m}}}]}}]
   - &amounts {requests: {cpu: !each [omit, 0, 199m, 200m, 400m]}, limits: {cpu: !each [omit, 400m, 401m]}}
   - &gig {accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}
-  - &claim POST persistentvolumeclaims
-  - &tryclaim "POST persistentvolumeclaims?dryRun=All"
-  - &bind [PATCH persistentvolumeclaims/x/status, {status: {phase: Bound, capacity: {storage: 2Gi}}}, *merge]
-  - &grow [PATCH persistentvolumeclaims/x, {metadata: {labels: {a: b}}, spec: {resources: {requests: {storage: !each [2Gi, 3Gi, 4Gi]}}}}, *merge]
-  - &growing [POST storageclasses, {metadata: {name: s}, provisioner: e.io/a, allowVolumeExpansion: true}]
-  - &quota [POST resourcequotas, {metadata: {name: q}}]
-  - &count PUT resourcequotas/q/status
+  - &claim create persistentvolumeclaims
+  - &tryclaim "create persistentvolumeclaims?dryRun=All"
+  - &bind [patch persistentvolumeclaims/x/status, {status: {phase: Bound, capacity: {storage: 2Gi}}}, *merge]
+  - &grow [patch persistentvolumeclaims/x, {metadata: {labels: {a: b}}, spec: {resources: {requests: {storage: !each [2Gi, 3Gi, 4Gi]}}}}, *merge]
+  - &growing [create storageclasses, {metadata: {name: s}, provisioner: e.io/a, allowVolumeExpansion: true}]
+  - &quota [create resourcequotas, {metadata: {name: q}}]
+  - &count update resourcequotas/q/status
   - &q {name: q}
-  - &used GET resourcequotas/q
-  - &no-pods [PATCH resourcequotas/q/status, {status: {hard: {pods: 0, count/configmaps: 0}, used: {pods: 0, count/configmaps: 0}}}, *merge]
-  - &map [POST configmaps, {metadata: *x}]
-  - &trymap ["POST configmaps?dryRun=All", {metadata: {name: z}}]
+  - &used get resourcequotas/q
+  - &no-pods [patch resourcequotas/q/status, {status: {hard: {pods: 0, count/configmaps: 0}, used: {pods: 0, count/configmaps: 0}}}, *merge]
+  - &map [create configmaps, {metadata: *x}]
+  - &trymap ["create configmaps?dryRun=All", {metadata: {name: z}}]
   - &label {metadata: {labels: {a: b}}}
   - &ingress {defaultBackend: {service: {name: a, port: {number: 80}}}}
-  - &mutating POST mutatingwebhookconfigurations
-  - &validating POST validatingwebhookconfigurations
+  - &mutating create mutatingwebhookconfigurations
+  - &validating create validatingwebhookconfigurations
   - &rule {apiGroups: [""], apiVersions: [v1], operations: ["*"], resources: [configmaps, pods]}
   - &hook {admissionReviewVersions: [v1], sideEffects: None, rules: [*rule]}
   - &signs {<<: *hook, name: a.example.com, clientConfig: {url: HOOKS/a.example.com, caBundle: BUNDLE}}
@@ -38,398 +38,398 @@ parts:
   - &obeys {<<: *hook, name: obeys.example.com, clientConfig: {url: HOOKS/obeys.example.com, caBundle: BUNDLE}}
   - &slow {<<: *hook, name: slow.example.com, clientConfig: {url: HOOKS/slow.example.com, caBundle: BUNDLE}}
   - &down {<<: *hook, name: down.example.com, clientConfig: {url: NO_SERVER/}}
-  - &rehook PATCH validatingwebhookconfigurations/x
+  - &rehook patch validatingwebhookconfigurations/x
 
 limits-by-default:
   - *pod
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Pod}, {type: PersistentVolumeClaim, max: {storage: 1Gi}, default: {storage: 1Gi}}, {type: Container, default: {cpu: 1, memory: 1Gi}, defaultRequest: {cpu: 500m}}]}}]
-  - WAIT
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Pod}, {type: PersistentVolumeClaim, max: {storage: 1Gi}, default: {storage: 1Gi}}, {type: Container, default: {cpu: 1, memory: 1Gi}, defaultRequest: {cpu: 500m}}]}}]
+  - settle
   - [*try, {metadata: {name: z}, spec: {initContainers: !each [omit, [*b]], containers: [{<<: *a, resources: !each [omit, {requests: {cpu: !each [1, 2]}}, {limits: {cpu: 2, memory: 2Gi}}]}]}}]
-  - [!each [PATCH pods/x, PATCH pods/x/status, PATCH pods/x/resize], *label, *merge]
+  - [!each [patch pods/x, patch pods/x/status, patch pods/x/resize], *label, *merge]
 limits-of-containers:
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, min: {cpu: 200m}, max: {cpu: 400m}}]}}]
-  - WAIT
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Container, min: {cpu: 200m}, max: {cpu: 400m}}]}}]
+  - settle
   - [*try, {metadata: *x, spec: {containers: [{<<: *a, resources: *amounts}]}}]
   - [*try, {metadata: {generateName: g-}, spec: {initContainers: [{<<: *b, resources: {limits: {cpu: 1}}}], containers: [*a]}}]
   - [*try, {metadata: *x, spec: {containers: [{<<: *b, resources: {limits: {cpu: 1}}}, {<<: *a, resources: {limits: {cpu: 1}}}]}}]
   - *small
-  - [PATCH pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: !each [100m, 300m]}}}]}}, *smp]
+  - [patch pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: !each [100m, 300m]}}}]}}, *smp]
 limits-of-pods:
   - *pod
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Pod, min: {cpu: 200m}, max: {cpu: 400m}}]}}]
-  - WAIT
-  - [!each [PATCH pods/x, PATCH pods/x/status], *label, *merge]
-  - DELETE pods/x
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Pod, min: {cpu: 200m}, max: {cpu: 400m}}]}}]
+  - settle
+  - [!each [patch pods/x, patch pods/x/status], *label, *merge]
+  - delete pods/x
   - [*try, {metadata: *x, spec: {containers: [{<<: *a, resources: {requests: {cpu: !each [omit, 200m, 201m]}}}, {<<: *b, resources: {limits: {cpu: !each [omit, 199m, 200m, 401m]}}}]}}]
   - [*try, {metadata: *x, spec: {initContainers: [{<<: *b, restartPolicy: !each [omit, Always], resources: {requests: {cpu: 1m}, limits: {cpu: !each [300m, 500m]}}}], containers: [{<<: *a, resources: {limits: {cpu: 200m}}}]}}]
   - [*try, {metadata: *x, spec: {<<: *bare, resources: {requests: {cpu: 200m}, limits: {cpu: !each [400m, 500m]}}}}]
   - [*claim, {metadata: *x, spec: *gig}]
 limits-of-ratios:
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, maxLimitRequestRatio: {cpu: 2}}]}}]
-  - WAIT
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Container, maxLimitRequestRatio: {cpu: 2}}]}}]
+  - settle
   - [*try, {metadata: *x, spec: {containers: [{<<: *a, resources: !each [*amounts, {requests: {cpu: 10}, limits: {cpu: 20001m}}]}]}}]
 limits-of-claims:
   - *growing
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: PersistentVolumeClaim, min: {storage: 2Gi}, max: {storage: 3Gi}}]}}]
-  - WAIT
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: PersistentVolumeClaim, min: {storage: 2Gi}, max: {storage: 3Gi}}]}}]
+  - settle
   - [*claim, {metadata: *x, spec: {<<: *gig, storageClassName: s, resources: {requests: {storage: !each [1Gi, 4Gi, 2Gi]}}}}]
   - *pod
   - *bind
   - *grow
-  - [PATCH limitranges/x, {spec: {limits: [{type: PersistentVolumeClaim, max: {storage: 1Gi}}]}}, *merge]
-  - WAIT
-  - [!each [PATCH persistentvolumeclaims/x, PATCH persistentvolumeclaims/x/status], {metadata: {labels: {c: d}}}, *merge]
-  - DELETE persistentvolumeclaims/x
-  - [PATCH persistentvolumeclaims/x, {metadata: {finalizers: null}}, *merge]
+  - [patch limitranges/x, {spec: {limits: [{type: PersistentVolumeClaim, max: {storage: 1Gi}}]}}, *merge]
+  - settle
+  - [!each [patch persistentvolumeclaims/x, patch persistentvolumeclaims/x/status], {metadata: {labels: {c: d}}}, *merge]
+  - delete persistentvolumeclaims/x
+  - [patch persistentvolumeclaims/x, {metadata: {finalizers: null}}, *merge]
 
 claims-grow:
   - [*claim, {metadata: *x, spec: {<<: *gig, storageClassName: s}}]
   - *grow
   - *bind
   - *grow
-  - [POST storageclasses, {metadata: {name: s}, provisioner: e.io/a, allowVolumeExpansion: false}]
-  - WAIT
+  - [create storageclasses, {metadata: {name: s}, provisioner: e.io/a, allowVolumeExpansion: false}]
+  - settle
   - *grow
-  - [PATCH storageclasses/s, {allowVolumeExpansion: true}, *merge]
-  - WAIT
+  - [patch storageclasses/s, {allowVolumeExpansion: true}, *merge]
+  - settle
   - *grow
 claims-grow-by-annotation:
   - *growing
   - [*claim, {metadata: {name: x, annotations: {volume.beta.kubernetes.io/storage-class: s}}, spec: *gig}]
   - *bind
-  - WAIT
+  - settle
   - *grow
 claims-without-class:
   - *growing
   - [*claim, {metadata: {name: x, finalizers: [kubernetes.io/pvc-protection, e.io/a]}, spec: *gig}]
   - *bind
   - *grow
-  - [PATCH persistentvolumeclaims/x, {spec: {storageClassName: s, resources: {requests: {storage: 3Gi}}}}, *merge]
+  - [patch persistentvolumeclaims/x, {spec: {storageClassName: s, resources: {requests: {storage: 3Gi}}}}, *merge]
 default-storage-classes:
   - [*claim, {metadata: {name: old}, spec: *gig}]
-  - &default-storage [POST storageclasses, {metadata: {name: a, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}, provisioner: e.io/a}]
+  - &default-storage [create storageclasses, {metadata: {name: a, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}, provisioner: e.io/a}]
   - SECOND
   - [*tryclaim, {metadata: {name: x, annotations: !each [omit, {volume.beta.kubernetes.io/storage-class: z}]}, spec: {<<: *gig, storageClassName: !each [omit, "", z]}}]
-  - [POST storageclasses, {metadata: !each [{name: b, annotations: {storageclass.beta.kubernetes.io/is-default-class: "true"}}, {name: a2, annotations: {storageclass.kubernetes.io/is-default-class: "false"}}], provisioner: e.io/a}]
-  - WAIT
+  - [create storageclasses, {metadata: !each [{name: b, annotations: {storageclass.beta.kubernetes.io/is-default-class: "true"}}, {name: a2, annotations: {storageclass.kubernetes.io/is-default-class: "false"}}], provisioner: e.io/a}]
+  - settle
   - [*claim, {metadata: *x, spec: *gig}]
-  - [PATCH persistentvolumeclaims/old, {metadata: {finalizers: null}}, *merge]
+  - [patch persistentvolumeclaims/old, {metadata: {finalizers: null}}, *merge]
 default-ingress-classes:
-  - [POST ingresses, {metadata: {name: old}, spec: *ingress}]
-  - &default-ingress [POST ingressclasses, {metadata: {name: a, annotations: {ingressclass.kubernetes.io/is-default-class: "true"}}, spec: {controller: e.io/a}}]
-  - WAIT
-  - ["POST ingresses?dryRun=All", {metadata: {name: x, annotations: !each [omit, {kubernetes.io/ingress.class: z}]}, spec: {<<: *ingress, ingressClassName: !each [omit, z]}}]
+  - [create ingresses, {metadata: {name: old}, spec: *ingress}]
+  - &default-ingress [create ingressclasses, {metadata: {name: a, annotations: {ingressclass.kubernetes.io/is-default-class: "true"}}, spec: {controller: e.io/a}}]
+  - settle
+  - ["create ingresses?dryRun=All", {metadata: {name: x, annotations: !each [omit, {kubernetes.io/ingress.class: z}]}, spec: {<<: *ingress, ingressClassName: !each [omit, z]}}]
 new-nodes:
-  - ["POST nodes?dryRun=All", {metadata: *x, spec: {taints: !each [omit, [{key: a, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: !each [NoSchedule, NoExecute]}]]}}]
+  - ["create nodes?dryRun=All", {metadata: *x, spec: {taints: !each [omit, [{key: a, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, effect: !each [NoSchedule, NoExecute]}]]}}]
 default-tolerations:
   - [*try, {metadata: *x, spec: {<<: *bare, tolerations: [{operator: Exists, key: !each [omit, a, node.kubernetes.io/unreachable], effect: !each [omit, NoExecute, NoSchedule]}]}}]
 ending-namespaces:
   - *map
-  - DELETE namespaces/NAMESPACE
-  - WAIT 1
-  - [!each [POST configmaps, POST roles], {metadata: !each [{name: z}, {generateName: z-}]}]
-  - [POST pods, {metadata: *x, spec: *bare}]
-  - [PATCH configmaps/x, *label, *merge]
-  - DELETE configmaps/x
+  - delete namespaces/NAMESPACE
+  - jump 1
+  - [!each [create configmaps, create roles], {metadata: !each [{name: z}, {generateName: z-}]}]
+  - [create pods, {metadata: *x, spec: *bare}]
+  - [patch configmaps/x, *label, *merge]
+  - delete configmaps/x
 many-replicas:
-  - [POST replicationcontrollers, {metadata: *x, spec: {replicas: 2000, template: {<<: *label, spec: *bare}}}]
-  - ["PATCH replicationcontrollers/x?dryRun=All", {spec: {replicas: 2001}}, *merge]
+  - [create replicationcontrollers, {metadata: *x, spec: {replicas: 2000, template: {<<: *label, spec: *bare}}}]
+  - ["patch replicationcontrollers/x?dryRun=All", {spec: {replicas: 2001}}, *merge]
 
 priorities-by-name:
-  - [POST priorityclasses, {metadata: {name: p}, value: 1, preemptionPolicy: Never}]
-  - WAIT
+  - [create priorityclasses, {metadata: {name: p}, value: 1, preemptionPolicy: Never}]
+  - settle
   - [*try, {metadata: *x, spec: {<<: *bare, priorityClassName: !each [omit, p], priority: !each [omit, 0, 1], preemptionPolicy: !each [omit, Never, PreemptLowerPriority]}}]
   - [*try, {metadata: !each [*x, {generateName: g-}], spec: {<<: *bare, priorityClassName: none}}]
   - [*try, {metadata: *x, spec: {<<: *bare, priorityClassName: !each [system-node-critical, system-cluster-critical]}}]
 priorities-stay:
   - *pod
-  - [POST priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true, preemptionPolicy: Never}]
-  - WAIT
-  - [POST pods, {metadata: {name: z}, spec: *bare}]
-  - [!each [PATCH pods/x, PATCH pods/z], {spec: !each [{priority: !each [null, 0, 1]}, {preemptionPolicy: !each [null, Never]}]}, *merge]
-  - [POST priorityclasses, {metadata: {name: !each [p, o]}, value: 1, globalDefault: !each [true, false]}]
-  - WAIT
-  - [!each [PATCH priorityclasses/o, PATCH priorityclasses/p], {globalDefault: true, description: d}, *merge]
-  - DELETE priorityclasses/p
+  - [create priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true, preemptionPolicy: Never}]
+  - settle
+  - [create pods, {metadata: {name: z}, spec: *bare}]
+  - [!each [patch pods/x, patch pods/z], {spec: !each [{priority: !each [null, 0, 1]}, {preemptionPolicy: !each [null, Never]}]}, *merge]
+  - [create priorityclasses, {metadata: {name: !each [p, o]}, value: 1, globalDefault: !each [true, false]}]
+  - settle
+  - [!each [patch priorityclasses/o, patch priorityclasses/p], {globalDefault: true, description: d}, *merge]
+  - delete priorityclasses/p
 priorities-two-defaults:
-  - HOLD priorityclasses/o
-  - [POST priorityclasses, {metadata: {name: o}, value: 7, globalDefault: true}]
-  - [POST priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true}]
-  - RELEASE
-  - WAIT
+  - suspend_handler priorityclasses/o
+  - [create priorityclasses, {metadata: {name: o}, value: 7, globalDefault: true}]
+  - [create priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true}]
+  - release
+  - settle
   - *pod
 
 runtimes-while-caches-lag:
-  - [POST runtimeclasses, {metadata: {name: old}, handler: h}]
-  - LAG
-  - DELETE runtimeclasses/old
-  - [POST runtimeclasses, {metadata: {name: new}, handler: h}]
+  - [create runtimeclasses, {metadata: {name: old}, handler: h}]
+  - hold caches
+  - delete runtimeclasses/old
+  - [create runtimeclasses, {metadata: {name: new}, handler: h}]
   - [*try, {metadata: *x, spec: {<<: *bare, runtimeClassName: !each [old, new]}}]
-  - FOLLOW
+  - release caches
 runtimes-cost:
-  - [POST runtimeclasses, !each [{metadata: {name: free}, handler: h}, {metadata: {name: r}, handler: h, overhead: {podFixed: {cpu: 1}}, scheduling: {nodeSelector: {a: b}}}]]
-  - WAIT
+  - [create runtimeclasses, !each [{metadata: {name: free}, handler: h}, {metadata: {name: r}, handler: h, overhead: {podFixed: {cpu: 1}}, scheduling: {nodeSelector: {a: b}}}]]
+  - settle
   - [*try, {metadata: *x, spec: {<<: *bare, runtimeClassName: !each [omit, none, free, r], overhead: !each [omit, {cpu: 1}, {cpu: 2}]}}]
-  - [POST pods, {metadata: *x, spec: {<<: *bare, runtimeClassName: r, nodeSelector: !each [{a: c}, {c: d}, {a: b}]}}]
-  - DELETE runtimeclasses/r
-  - WAIT
-  - [PATCH pods/x, *label, *merge]
+  - [create pods, {metadata: *x, spec: {<<: *bare, runtimeClassName: r, nodeSelector: !each [{a: c}, {c: d}, {a: b}]}}]
+  - delete runtimeclasses/r
+  - settle
+  - [patch pods/x, *label, *merge]
 runtimes-tolerate:
-  - [POST runtimeclasses, {metadata: {name: r}, handler: h, scheduling: {tolerations: [{key: a, operator: Equal, value: v, effect: NoExecute, tolerationSeconds: 5}, {key: b, operator: Exists, effect: NoSchedule}, {key: c, value: v}]}}]
-  - WAIT
+  - [create runtimeclasses, {metadata: {name: r}, handler: h, scheduling: {tolerations: [{key: a, operator: Equal, value: v, effect: NoExecute, tolerationSeconds: 5}, {key: b, operator: Exists, effect: NoSchedule}, {key: c, value: v}]}}]
+  - settle
   - [*try, {metadata: *x, spec: {<<: *bare, runtimeClassName: r, tolerations: [!each [{key: a, operator: !each [Equal, omit], value: !each [v, w], effect: NoExecute, tolerationSeconds: !each [omit, 4, 5, 6]}, {key: !each [omit, a, b], operator: Exists, effect: !each [omit, NoSchedule, NoExecute]}, {key: a, operator: Exists, effect: NoExecute, tolerationSeconds: 5}, {key: b, operator: Equal}, {key: c, value: v, operator: !each [omit, Equal]}]]}}]
 runtimes-within-bounds:
-  - [POST runtimeclasses, {metadata: {name: r}, handler: h, overhead: {podFixed: {cpu: 1, memory: 1Gi}}}]
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Pod, max: {cpu: 1}}]}}]
+  - [create runtimeclasses, {metadata: {name: r}, handler: h, overhead: {podFixed: {cpu: 1, memory: 1Gi}}}]
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Pod, max: {cpu: 1}}]}}]
   - *quota
   - [*count, {metadata: *q, status: {hard: {cpu: 9, limits.cpu: 9}, used: {cpu: 0, limits.cpu: 0}}}]
-  - WAIT
-  - [POST pods, {metadata: *x, spec: {runtimeClassName: r, containers: [{<<: *a, resources: {limits: {cpu: 1}}}]}}]
+  - settle
+  - [create pods, {metadata: *x, spec: {runtimeClassName: r, containers: [{<<: *a, resources: {limits: {cpu: 1}}}]}}]
   - *used
 
 quota-of-numbers:
   - *quota
   - [*count, {metadata: *q, status: {hard: {configmaps: 1, count/configmaps: 2, count/roles.rbac.authorization.k8s.io: 1, count/serviceaccounts: 1, count/pods: 1, pods: 1}, used: {configmaps: 0, count/configmaps: 0, count/roles.rbac.authorization.k8s.io: 0, count/serviceaccounts: 0, count/pods: 0, pods: 0}}}]
-  - WAIT
+  - settle
   - *trymap
-  - [!each [POST configmaps, POST roles, POST serviceaccounts, POST secrets], {metadata: {name: !each [x, z]}}]
+  - [!each [create configmaps, create roles, create serviceaccounts, create secrets], {metadata: {name: !each [x, z]}}]
   - *pod
   - *pod
-  - [PATCH configmaps/x, *label, *merge]
-  - DELETE configmaps/x
+  - [patch configmaps/x, *label, *merge]
+  - delete configmaps/x
   - *used
 quota-races:
-  - [POST resourcequotas, {metadata: !each [{name: p}, *q]}]
-  - [!each [PATCH resourcequotas/p/status, &recount PATCH resourcequotas/q/status], {status: {hard: {configmaps: 5}, used: {configmaps: 0}}}, *merge]
-  - WAIT
-  - HOLD NAMESPACE/q
+  - [create resourcequotas, {metadata: !each [{name: p}, *q]}]
+  - [!each [patch resourcequotas/p/status, &recount patch resourcequotas/q/status], {status: {hard: {configmaps: 5}, used: {configmaps: 0}}}, *merge]
+  - settle
+  - suspend_handler NAMESPACE/q
   - *map
-  - [PATCH resourcequotas/q, *label, *merge]
-  - WAIT
-  - RELEASE
-  - [PATCH resourcequotas/p, *label, *merge]
-  - DELETE resourcequotas/p
-  - WAIT
-  - HOLD NAMESPACE/q
-  - [POST configmaps, {metadata: {name: z}}]
+  - [patch resourcequotas/q, *label, *merge]
+  - settle
+  - release
+  - [patch resourcequotas/p, *label, *merge]
+  - delete resourcequotas/p
+  - settle
+  - suspend_handler NAMESPACE/q
+  - [create configmaps, {metadata: {name: z}}]
   - [*recount, {status: {used: {configmaps: 5}}}, *merge]
-  - WAIT
-  - RELEASE
+  - settle
+  - release
 quota-not-counted-yet:
   - *quota
-  - [POST configmaps, {metadata: {name: old}}]
+  - [create configmaps, {metadata: {name: old}}]
   - [*count, {metadata: *q, status: {hard: {pods: 1, ephemeral-storage: 1, limits.ephemeral-storage: 1, hugepages-2Mi: 2Mi, requests.hugepages-2Mi: 2Mi, requests.e.io/gpu: 1, limits.e.io/gpu: 1, e.io/cpu: 1, requests.storage: 1, s.storageclass.storage.k8s.io/requests.storage: 1, s.storageclass.storage.k8s.io/persistentvolumeclaims: 1, persistentvolumeclaims: 1, services: 1, services.nodeports: 1, services.loadbalancers: 1, configmaps: 1, count/configmaps: 1}, used: {configmaps: 0}}}]
-  - WAIT
+  - settle
   - *pod
   - *map
-  - [PATCH configmaps/old, *label, *merge]
+  - [patch configmaps/old, *label, *merge]
   - [*claim, {metadata: *x, spec: *gig}]
-  - [POST services, {metadata: *x, spec: {clusterIP: None}}]
-  - [!each [POST secrets, POST roles], {metadata: *x}]
+  - [create services, {metadata: *x, spec: {clusterIP: None}}]
+  - [!each [create secrets, create roles], {metadata: *x}]
 quota-of-amounts:
   - *quota
   - [*count, {metadata: *q, status: {hard: {cpu: 1, requests.memory: 1Gi, limits.cpu: 2, ephemeral-storage: 1Gi, limits.ephemeral-storage: 1Gi, hugepages-2Mi: 4Mi, requests.e.io/gpu: 1, limits.e.io/gpu: 0, e.io/gpu: 0}, used: {cpu: 100m, requests.memory: 0, limits.cpu: 0, ephemeral-storage: 0, limits.ephemeral-storage: 0, hugepages-2Mi: 0, requests.e.io/gpu: 0, limits.e.io/gpu: 0, e.io/gpu: 0}}}]
-  - WAIT
+  - settle
   - [*try, {metadata: *x, spec: {initContainers: !each [omit, [*b]], containers: [{<<: *a, resources: !each [omit, {requests: {cpu: 1, memory: 1}}, {limits: {cpu: !each [900m, 901m, 3], memory: 1Gi}}]}]}}]
   - [*try, {metadata: *x, spec: {<<: *bare, resources: {requests: {cpu: 1m, memory: 1Mi}, limits: {cpu: !each [1, 3]}}}}]
-  - [POST pods, {metadata: *x, spec: {containers: [{<<: *a, resources: {requests: {cpu: 100m}, limits: {cpu: 1, memory: 1Mi, ephemeral-storage: 1Mi, hugepages-2Mi: 2Mi, e.io/gpu: 1}}}]}}]
+  - [create pods, {metadata: *x, spec: {containers: [{<<: *a, resources: {requests: {cpu: 100m}, limits: {cpu: 1, memory: 1Mi, ephemeral-storage: 1Mi, hugepages-2Mi: 2Mi, e.io/gpu: 1}}}]}}]
   - *used
-  - [PATCH pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: !each [1, 900m, 100m]}}}]}}, *smp]
+  - [patch pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: !each [1, 900m, 100m]}}}]}}, *smp]
   - *used
 quota-after-the-pod:
   - *small
   - *quota
   - [*count, {metadata: *q, status: {hard: {cpu: 1, memory: 1}, used: {cpu: 0, memory: 0}}}]
-  - WAIT
-  - [!each [PATCH pods/x, PATCH pods/x/status], {metadata: {labels: {a: !each [b, c]}}}, *merge]
-  - [PATCH pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: 300m}}}]}}, *smp]
+  - settle
+  - [!each [patch pods/x, patch pods/x/status], {metadata: {labels: {a: !each [b, c]}}}, *merge]
+  - [patch pods/x/resize, {spec: {containers: [{name: a, resources: {requests: {cpu: 300m}}}]}}, *smp]
 quota-of-ports:
-  - [POST services, {metadata: *x, spec: {ports: &ports [{name: a, port: 1}, {name: b, port: 2}]}}]
+  - [create services, {metadata: *x, spec: {ports: &ports [{name: a, port: 1}, {name: b, port: 2}]}}]
   - *quota
   - [*count, {metadata: *q, status: {hard: {services.nodeports: 0, services.loadbalancers: 0, services: 0}, used: {services.nodeports: 0, services.loadbalancers: 0, services: 1}}}]
-  - WAIT
-  - [!each ["POST services?dryRun=All", "PUT services/x?dryRun=All"], {metadata: *x, spec: !each [{type: !each [ClusterIP, NodePort, LoadBalancer], ports: *ports}, {type: LoadBalancer, allocateLoadBalancerNodePorts: false, ports: [{name: a, port: 1, nodePort: !each [omit, 30007]}, {name: b, port: 2}]}]}]
+  - settle
+  - [!each ["create services?dryRun=All", "update services/x?dryRun=All"], {metadata: *x, spec: !each [{type: !each [ClusterIP, NodePort, LoadBalancer], ports: *ports}, {type: LoadBalancer, allocateLoadBalancerNodePorts: false, ports: [{name: a, port: 1, nodePort: !each [omit, 30007]}, {name: b, port: 2}]}]}]
   - [*count, {metadata: *q, status: {hard: {services: 0}}}]
-  - WAIT
-  - [!each [PATCH services/x, PATCH services/x/status], *label, *merge]
+  - settle
+  - [!each [patch services/x, patch services/x/status], *label, *merge]
 quota-of-storage:
   - *growing
   - *quota
   - [*count, {metadata: *q, status: {hard: {requests.storage: 9Gi, s.storageclass.storage.k8s.io/requests.storage: 3Gi, s.storageclass.storage.k8s.io/persistentvolumeclaims: 1}, used: {requests.storage: 0, s.storageclass.storage.k8s.io/requests.storage: 0, s.storageclass.storage.k8s.io/persistentvolumeclaims: 0}}}]
-  - WAIT
+  - settle
   - [*claim, {metadata: {name: !each [x, z]}, spec: {<<: *gig, storageClassName: s}}]
   - [*claim, {metadata: {name: z, annotations: !each [{volume.beta.kubernetes.io/storage-class: s}, omit]}, spec: *gig}]
   - *bind
   - *grow
   - *used
 quota-by-deadline:
-  - [POST resourcequotas, {metadata: *q, spec: {scopes: [Terminating, BestEffort]}}]
+  - [create resourcequotas, {metadata: *q, spec: {scopes: [Terminating, BestEffort]}}]
   - *no-pods
-  - WAIT
+  - settle
   - &sorts [*try, {metadata: *x, spec: {activeDeadlineSeconds: !each [omit, 5], containers: [{<<: *a, resources: !each [omit, {requests: {cpu: 1}}]}]}}]
   - *map
   - *pod
-  - [PATCH pods/x, {spec: {activeDeadlineSeconds: 5}}, *merge]
+  - [patch pods/x, {spec: {activeDeadlineSeconds: 5}}, *merge]
 quota-without-deadline:
-  - [POST resourcequotas, {metadata: *q, spec: {scopes: [NotTerminating, NotBestEffort]}}]
+  - [create resourcequotas, {metadata: *q, spec: {scopes: [NotTerminating, NotBestEffort]}}]
   - *no-pods
-  - WAIT
+  - settle
   - *sorts
 quota-by-priority:
-  - [POST resourcequotas, {metadata: *q, spec: {scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: In, values: [system-node-critical]}]}}}]
+  - [create resourcequotas, {metadata: *q, spec: {scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: In, values: [system-node-critical]}]}}}]
   - *no-pods
-  - WAIT
+  - settle
   - &ranks [*try, {metadata: *x, spec: {<<: *bare, priorityClassName: !each [omit, system-node-critical, system-cluster-critical]}}]
-  - [PATCH resourcequotas/q, {spec: {scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: DoesNotExist}]}}}, *merge]
-  - WAIT
+  - [patch resourcequotas/q, {spec: {scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: DoesNotExist}]}}}, *merge]
+  - settle
   - *ranks
-  - [PATCH resourcequotas/q, {spec: {scopeSelector: {matchExpressions: [{scopeName: VolumeAttributesClass, operator: Exists}]}}}, *merge]
-  - WAIT
+  - [patch resourcequotas/q, {spec: {scopeSelector: {matchExpressions: [{scopeName: VolumeAttributesClass, operator: Exists}]}}}, *merge]
+  - settle
   - *pod
 quota-of-any-priority:
-  - [POST resourcequotas, {metadata: *q, spec: {scopes: [PriorityClass]}}]
+  - [create resourcequotas, {metadata: *q, spec: {scopes: [PriorityClass]}}]
   - *no-pods
-  - WAIT
+  - settle
   - *ranks
 quota-across-namespaces:
-  - [POST resourcequotas, {metadata: *q, spec: {scopes: [CrossNamespacePodAffinity]}}]
+  - [create resourcequotas, {metadata: *q, spec: {scopes: [CrossNamespacePodAffinity]}}]
   - *no-pods
-  - WAIT
+  - settle
   - [*try, {metadata: *x, spec: {<<: *bare, affinity: !each [omit, {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: z}, &term {topologyKey: z, namespaces: !each [omit, [a]], namespaceSelector: !each [omit, {}]}]}}, {podAntiAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, podAffinityTerm: *term}]}}]}}]
 
 hooks-refuse:
   - [*validating, {metadata: *x, webhooks: [*allows, *obeys]}]
-  - WAIT
-  - &verdicts ["POST configmaps?dryRun=All", {metadata: {name: x, annotations: {verdict: !each ['{}', '{"allowed":false}', '{"allowed":false,"reason":"Why"}', '{"allowed":false,"message":"not in $namespace","code":399}', '{"allowed":false,"message":"no","reason":"Conflict","code":401}']}}}]
+  - settle
+  - &verdicts ["create configmaps?dryRun=All", {metadata: {name: x, annotations: {verdict: !each ['{}', '{"allowed":false}', '{"allowed":false,"reason":"Why"}', '{"allowed":false,"message":"not in $namespace","code":399}', '{"allowed":false,"message":"no","reason":"Conflict","code":401}']}}}]
 hooks-patch:
   - [*mutating, {metadata: *x, webhooks: [*obeys, *allows]}]
-  - WAIT
+  - settle
   - *verdicts
   - [*try, {metadata: {name: x, annotations: {verdict: !each ['{"patch":[{"op":"remove","path":"/none"}]}', '{"patch":[{"op":"add","path":"/spec","value":1}]}', '{"patch":[{"op":"add","path":"/spec/priorityClassName","value":"none"}]}', '{"patch":[{"op":"remove","path":"/spec/tolerations"}]}', '{"patch":[{"op":"add","path":"/spec/other","value":1}]}', '{"patch":[{"op":"add","path":"/spec/containers/0/resources","value":{"requests":{"cpu":"1"}}}]}']}}, spec: *bare}]
 hooks-of-deletions:
-  - [POST configmaps, {metadata: !each [*x, {name: d, annotations: {verdict: '{"allowed":false}'}}, {name: p, annotations: {verdict: '{"patch":[{"op":"add","path":"/data","value":{}}]}'}}]}]
+  - [create configmaps, {metadata: !each [*x, {name: d, annotations: {verdict: '{"allowed":false}'}}, {name: p, annotations: {verdict: '{"patch":[{"op":"add","path":"/data","value":{}}]}'}}]}]
   - [*mutating, {metadata: *x, webhooks: [*obeys]}]
-  - WAIT
-  - !each [DELETE configmaps/x, DELETE configmaps/d, DELETE configmaps/p, DELETE configmaps/none]
-  - [DELETE configmaps/d, {preconditions: {uid: other}}]
-  - [PATCH configmaps/d, *label, *merge]
+  - settle
+  - !each [delete configmaps/x, delete configmaps/d, delete configmaps/p, delete configmaps/none]
+  - [delete configmaps/d, {preconditions: {uid: other}}]
+  - [patch configmaps/d, *label, *merge]
 hooks-of-no-change:
-  - [POST configmaps, {metadata: {name: x, finalizers: [e.io/a]}}]
-  - DELETE configmaps/x
+  - [create configmaps, {metadata: {name: x, finalizers: [e.io/a]}}]
+  - delete configmaps/x
   - *pod
-  - [POST pods, {metadata: {name: z}, spec: {<<: *bare, nodeName: a}}]
-  - DELETE pods/z
+  - [create pods, {metadata: {name: z}, spec: {<<: *bare, nodeName: a}}]
+  - delete pods/z
   - [*validating, {metadata: *x, webhooks: [*denies]}]
-  - WAIT
-  - [!each [PATCH configmaps/x, PATCH pods/x/status], !each [{}, *label], *merge]
-  - [PATCH configmaps/x, {data: {"?": a}}, *merge]
-  - !each [DELETE configmaps/x, DELETE pods/x, DELETE pods/z]
+  - settle
+  - [!each [patch configmaps/x, patch pods/x/status], !each [{}, *label], *merge]
+  - [patch configmaps/x, {data: {"?": a}}, *merge]
+  - !each [delete configmaps/x, delete pods/x, delete pods/z]
 hooks-among-plugins:
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Pod, max: {cpu: 1}}]}}]
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Pod, max: {cpu: 1}}]}}]
   - *quota
   - *no-pods
   - [*validating, {metadata: *x, webhooks: [*denies]}]
-  - WAIT
+  - settle
   - *pod
   - *map
 hooks-again:
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, default: {cpu: 1}}]}}]
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Container, default: {cpu: 1}}]}}]
   - [*mutating, {metadata: *x, webhooks: [&again {<<: *signs, reinvocationPolicy: IfNeeded}, *allows]}]
-  - WAIT
+  - settle
   - *trymap
-  - [&remutate PATCH mutatingwebhookconfigurations/x, {webhooks: [*again, *signs-too]}, *merge]
-  - WAIT
+  - [&remutate patch mutatingwebhookconfigurations/x, {webhooks: [*again, *signs-too]}, *merge]
+  - settle
   - *trymap
   - [*remutate, {webhooks: [*again, {<<: *signs-too, reinvocationPolicy: IfNeeded}]}, *merge]
-  - WAIT
+  - settle
   - *map
-  - [PATCH configmaps/x, *label, *merge]
+  - [patch configmaps/x, *label, *merge]
   - [*remutate, {webhooks: [*injects, *again]}, *merge]
-  - WAIT
+  - settle
   - *pod
   - [*remutate, {webhooks: [{<<: *obeys, reinvocationPolicy: IfNeeded}, *injects]}, *merge]
-  - WAIT
+  - settle
   - [*try, {metadata: {name: z, labels: {a: b}, annotations: {verdict: '{"patch":[{"op":"remove","path":"/metadata/labels"}]}'}}, spec: *bare}]
 hooks-then-plugins:
   - [*mutating, {metadata: *x, webhooks: [{<<: *allows, reinvocationPolicy: IfNeeded}, *obeys]}]
-  - WAIT
+  - settle
   - [*try, {metadata: {name: x, annotations: {verdict: '{"patch":[{"op":"add","path":"/spec/priority","value":1}]}'}}, spec: *bare}]
 hooks-of-controllers:
   - [*validating, {metadata: {name: x, annotations: {webhook.wavetank/denies.example.com: "deny: no"}}, webhooks: [{<<: *denies, matchPolicy: Exact}]}]
-  - WAIT
+  - settle
   - TYPED
   - *map
 hooks-namesakes:
   - [*mutating, !each [{metadata: {name: b}, webhooks: [*signs]}, {metadata: {name: a}, webhooks: [*again]}]]
-  - WAIT
+  - settle
   - *map
 hooks-by-rules:
   - *pod
   - [*mutating, {metadata: *x, webhooks: [{<<: *signs, rules: [{<<: *rule, resources: ["*/status"]}, {<<: *rule, operations: [CREATE], resources: [secrets, nodes], scope: Cluster}, {<<: *rule, apiVersions: [v2]}, {<<: *rule, resources: [roles]}, {<<: *rule, apiGroups: [autoscaling], resources: ["*"]}]}, {<<: *signs-too, rules: [{<<: *rule, operations: [UPDATE], resources: ["pods/*", secrets, nodes], scope: Namespaced}, {<<: *rule, apiGroups: [admissionregistration.k8s.io], resources: ["*"]}]}]}]
-  - WAIT
-  - [!each [POST secrets, POST nodes, POST roles, POST configmaps, *validating], {metadata: *x}]
-  - [!each [PATCH secrets/x, PATCH nodes/x, PATCH pods/x, PATCH pods/x/status], *label, *merge]
-  - &hpa ["POST horizontalpodautoscalers?dryRun=All", {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
+  - settle
+  - [!each [create secrets, create nodes, create roles, create configmaps, *validating], {metadata: *x}]
+  - [!each [patch secrets/x, patch nodes/x, patch pods/x, patch pods/x/status], *label, *merge]
+  - &hpa ["create horizontalpodautoscalers?dryRun=All", {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
 hooks-by-exact-version:
   - [*validating, {metadata: *x, webhooks: [{<<: *denies, rules: [{<<: *rule, apiGroups: [autoscaling], resources: ["*"]}]}]}]
-  - WAIT
+  - settle
   - *hpa
   - [*rehook, {webhooks: [{name: denies.example.com, matchPolicy: Exact}]}, *smp]
-  - WAIT
+  - settle
   - *hpa
-  - [POST /apis/autoscaling/v1/namespaces/NAMESPACE/horizontalpodautoscalers, {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
+  - [create /apis/autoscaling/v1/namespaces/NAMESPACE/horizontalpodautoscalers, {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
 hooks-by-labels:
   - [*mutating, {metadata: *x, webhooks: [{<<: *signs, objectSelector: {matchLabels: {a: b}}}, {<<: *signs-too, namespaceSelector: {matchLabels: {a: b}}, rules: [{<<: *rule, operations: [CREATE, UPDATE], resources: [namespaces, nodes, configmaps]}]}]}]
-  - WAIT
+  - settle
   - *map
-  - [PATCH configmaps/x, {metadata: {labels: {a: !each [b, c, d]}}}, *merge]
-  - ["POST nodes?dryRun=All", {metadata: *x}]
-  - [PATCH namespaces/NAMESPACE, {metadata: {labels: {a: !each [c, b]}}}, *merge]
-  - WAIT
+  - [patch configmaps/x, {metadata: {labels: {a: !each [b, c, d]}}}, *merge]
+  - ["create nodes?dryRun=All", {metadata: *x}]
+  - [patch namespaces/NAMESPACE, {metadata: {labels: {a: !each [c, b]}}}, *merge]
+  - settle
   - *trymap
 hooks-do-not-answer:
   - [*validating, {metadata: *x, webhooks: [*down]}]
-  - WAIT
+  - settle
   - *trymap
   - [*rehook, {webhooks: [{<<: *down, failurePolicy: Ignore}, {<<: *slow, sideEffects: NoneOnDryRun}]}, *merge]
-  - WAIT
+  - settle
   - *trymap
   - [*rehook, {webhooks: [{<<: *slow, timeoutSeconds: 2}]}, *merge]
-  - WAIT
+  - settle
   - *trymap
 hooks-as-annotated:  # the annotation tells the model what listens at the address
   - [*validating, {metadata: {name: x, annotations: {webhook.wavetank/1.e.io: allow, webhook.wavetank/2.e.io: slow 2, webhook.wavetank/3.e.io: "deny: no", webhook.wavetank/4.e.io: in-cluster, webhook.wavetank/5.e.io: slow to start}}, webhooks: [{<<: *allows, name: 1.e.io}, {<<: *slow, name: 2.e.io}, {<<: *denies, name: 3.e.io, rules: [{<<: *rule, resources: [secrets]}]}, {<<: *hook, name: 4.e.io, clientConfig: {service: {namespace: NAMESPACE, name: none, path: /a}}, rules: [{<<: *rule, resources: [serviceaccounts]}]}, {<<: *down, name: 5.e.io, failurePolicy: Ignore}]}]
-  - [POST endpointslices, {metadata: {name: x, labels: {kubernetes.io/service-name: other}}, addressType: IPv4, endpoints: [{addresses: [10.1.0.1], conditions: {ready: true}}]}]
-  - WAIT
-  - [!each [POST configmaps, POST secrets, POST serviceaccounts], {metadata: *x}]
+  - [create endpointslices, {metadata: {name: x, labels: {kubernetes.io/service-name: other}}, addressType: IPv4, endpoints: [{addresses: [10.1.0.1], conditions: {ready: true}}]}]
+  - settle
+  - [!each [create configmaps, create secrets, create serviceaccounts], {metadata: *x}]
 
 accounts:
   - &others PLUGINS +ServiceAccount -NamespaceLifecycle -LimitRanger -TaintNodesByCondition -Priority -DefaultTolerationSeconds -DefaultStorageClass -StorageObjectInUseProtection -PersistentVolumeClaimResize -RuntimeClass -DefaultIngressClass -MutatingAdmissionWebhook -ValidatingAdmissionWebhook -ResourceQuota
   - *pod
   - [*try, {metadata: {name: x, annotations: {kubernetes.io/config.mirror: a}}, spec: {<<: *bare, nodeName: a, serviceAccountName: !each [omit, a]}}]
-  - [POST serviceaccounts, !each [{metadata: {name: default}, automountServiceAccountToken: false}, {metadata: {name: a}, automountServiceAccountToken: false, imagePullSecrets: [{name: s}]}]]
+  - [create serviceaccounts, !each [{metadata: {name: default}, automountServiceAccountToken: false}, {metadata: {name: a}, automountServiceAccountToken: false, imagePullSecrets: [{name: s}]}]]
   - [*try, {metadata: *x, spec: {<<: *bare, serviceAccountName: !each [omit, a, none], imagePullSecrets: !each [omit, [{name: own}]]}}]
   - *pod
-  - DELETE serviceaccounts/default
-  - WAIT
-  - [PATCH pods/x, *label, *merge]
+  - delete serviceaccounts/default
+  - settle
+  - [patch pods/x, *label, *merge]
 plugins-are-off:
   - *others
-  - [POST serviceaccounts, {metadata: {name: default}, automountServiceAccountToken: false}]
-  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, max: {cpu: 1}}]}}]
-  - [POST priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true}]
+  - [create serviceaccounts, {metadata: {name: default}, automountServiceAccountToken: false}]
+  - [create limitranges, {metadata: *x, spec: {limits: [{type: Container, max: {cpu: 1}}]}}]
+  - [create priorityclasses, {metadata: {name: p}, value: 5, globalDefault: true}]
   - *quota
   - *no-pods
   - *default-storage
   - *default-ingress
   - [!each [*validating, *mutating], {metadata: *x, webhooks: [*denies]}]
-  - DELETE namespaces/NAMESPACE
-  - WAIT
-  - [POST priorityclasses, {metadata: {name: o}, value: 5, globalDefault: true}]
-  - [POST pods, {metadata: *x, spec: {<<: *bare, runtimeClassName: none}}]
-  - DELETE pods/x
-  - [POST nodes, {metadata: *x}]
-  - [POST ingresses, {metadata: *x, spec: *ingress}]
+  - delete namespaces/NAMESPACE
+  - settle
+  - [create priorityclasses, {metadata: {name: o}, value: 5, globalDefault: true}]
+  - [create pods, {metadata: *x, spec: {<<: *bare, runtimeClassName: none}}]
+  - delete pods/x
+  - [create nodes, {metadata: *x}]
+  - [create ingresses, {metadata: *x, spec: *ingress}]
   - [*claim, {metadata: *x, spec: *gig}]
   - *bind
   - *grow

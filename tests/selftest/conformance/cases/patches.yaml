@@ -9,20 +9,20 @@ parts:
   - &b {name: b, image: b}
   - &c {name: c, image: c}
   - &d {name: d, image: d}
-  - &map [POST configmaps, {metadata: {name: x, labels: {a/b: c, d: e}, finalizers: [e.io/a, e.io/b, e.io/c]}, data: {k: v}}]
-  - &try "PATCH configmaps/x?dryRun=All"
+  - &map [create configmaps, {metadata: {name: x, labels: {a/b: c, d: e}, finalizers: [e.io/a, e.io/b, e.io/c]}, data: {k: v}}]
+  - &try "patch configmaps/x?dryRun=All"
   - &ofweb {matchLabels: {app: web}}
   - &web {metadata: {labels: {app: web}}, spec: {containers: [*a]}}
   - &once {spec: {restartPolicy: Never, containers: [*a]}}
-  - &three [POST deployments, {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: {containers: [*a, {<<: *b, args: [one, two], env: [{name: A, value: a}]}, *c], volumes: [{name: v, emptyDir: {}}], tolerations: [{key: a}]}}}}]
-  - &deploy "PATCH deployments/x?dryRun=All"
-  - &account [POST serviceaccounts, {metadata: *x, secrets: [{name: a}, {name: b, kind: B}, {name: c}], imagePullSecrets: [{name: a}, {name: b}]}]
-  - &secrets "PATCH serviceaccounts/x?dryRun=All"
-  - &any [POST customresourcedefinitions, {metadata: {name: ships.NAMESPACE.io}, spec: {group: NAMESPACE.io, scope: Cluster, names: {plural: ships, kind: Ship}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}]
-  - &ship [POST /apis/NAMESPACE.io/v1/ships, {apiVersion: NAMESPACE.io/v1, kind: Ship, metadata: *x, l: [1, [2], {a: 3}], o: {"~": 1, "~1": 2, "": 3, z: null}, s: text}]
-  - &sail "PATCH /apis/NAMESPACE.io/v1/ships/x?dryRun=All"
-  - &pod [POST pods, {metadata: *x, spec: {containers: [*a]}}]
-  - &trypod "POST pods?dryRun=All"
+  - &three [create deployments, {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: {containers: [*a, {<<: *b, args: [one, two], env: [{name: A, value: a}]}, *c], volumes: [{name: v, emptyDir: {}}], tolerations: [{key: a}]}}}}]
+  - &deploy "patch deployments/x?dryRun=All"
+  - &account [create serviceaccounts, {metadata: *x, secrets: [{name: a}, {name: b, kind: B}, {name: c}], imagePullSecrets: [{name: a}, {name: b}]}]
+  - &secrets "patch serviceaccounts/x?dryRun=All"
+  - &any [create customresourcedefinitions, {metadata: {name: ships.NAMESPACE.io}, spec: {group: NAMESPACE.io, scope: Cluster, names: {plural: ships, kind: Ship}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}]
+  - &ship [create /apis/NAMESPACE.io/v1/ships, {apiVersion: NAMESPACE.io/v1, kind: Ship, metadata: *x, l: [1, [2], {a: 3}], o: {"~": 1, "~1": 2, "": 3, z: null}, s: text}]
+  - &sail "patch /apis/NAMESPACE.io/v1/ships/x?dryRun=All"
+  - &pod [create pods, {metadata: *x, spec: {containers: [*a]}}]
+  - &trypod "create pods?dryRun=All"
 
 json-patch-indices:
   - *map
@@ -94,12 +94,12 @@ strategic-order-of-items:
   - [*secrets, {$setElementOrder/imagePullSecrets: [{name: b}, {name: a}]}, *smp]
 strategic-new-lists:
   - WARNINGS
-  - [POST serviceaccounts, {metadata: *x}]
+  - [create serviceaccounts, {metadata: *x}]
   - [*secrets, {$setElementOrder/secrets: !each [omit, [], [{name: a}, {name: b}]], secrets: !each [omit, [], [{name: a, kind: null}, {name: b}], [{name: c, $patch: delete}, {name: b}], [{name: a, $retainKeys: [name]}], [{name: b}, {name: a}]]}, *smp]
   - [*secrets, {secrets: !each [[null], [{$patch: replace}]]}, *smp]
   - [*secrets, {metadata: {$setElementOrder/finalizers: [e.io/a, e.io/b], finalizers: [e.io/b]}}, *smp]
 strategic-twins:
-  - [POST serviceaccounts, {metadata: {name: x, finalizers: [e.io/a, e.io/b, e.io/a]}, secrets: [{name: a}, {name: b}, {name: a, kind: A}, {name: c}]}]
+  - [create serviceaccounts, {metadata: {name: x, finalizers: [e.io/a, e.io/b, e.io/a]}, secrets: [{name: a}, {name: b}, {name: a, kind: A}, {name: c}]}]
   - [*secrets, !each [{secrets: [{name: !each [a, b, c, d], uid: u, $patch: !each [omit, delete]}]}, {metadata: {finalizers: !each [[], [e.io/b]]}}, {$setElementOrder/secrets: [{name: c}]}], *smp]
 strategic-templates:
   - WARNINGS
@@ -107,103 +107,103 @@ strategic-templates:
   - [*deploy, {spec: {strategy: {$retainKeys: !each [omit, [type]], type: Recreate}}}, *smp]
   - [*deploy, {spec: {template: {spec: !each [{volumes: [{name: !each [v, w], $retainKeys: [name, secret], secret: {secretName: s}}]}, {tolerations: [{key: b}]}, {containers: [{name: b, args: [three], env: [{name: B}, {name: A, value: null}]}]}, {containers: [{name: b, $deleteFromPrimitiveList/args: [one]}]}, {containers: [{name: b, $setElementOrder/args: [two, one]}]}, {containers: [{<<: *d, env: [{name: A, $patch: delete}]}]}]}}}, *smp]
 strategic-replaced-selector:
-  - [POST poddisruptionbudgets, {metadata: *x, spec: {selector: *ofweb}}]
-  - [PATCH poddisruptionbudgets/x, {spec: {selector: {matchLabels: {a: b}}}}, *smp]
+  - [create poddisruptionbudgets, {metadata: *x, spec: {selector: *ofweb}}]
+  - [patch poddisruptionbudgets/x, {spec: {selector: {matchLabels: {a: b}}}}, *smp]
 strategic-odd-places:
   - *three
   - [*deploy, {spec: {template: {spec: !each [{affinity: {nodeAffinity: {$patch: delete}}}, {$setElementOrder/containers: [1]}, {containers: [{name: b, $deleteFromPrimitiveList/args: 1}]}]}}}, *smp]
   - [*deploy, [{op: replace, path: /spec/strategy, value: {type: Recreate}}], *ops]
 strategic-in-schemas:
-  - [POST controllerrevisions, {metadata: *x, revision: 1, data: {a: {b: [1]}}}]
-  - [PATCH controllerrevisions/x, {data: !each [{}, {a: {}}]}, *smp]
+  - [create controllerrevisions, {metadata: *x, revision: 1, data: {a: {b: [1]}}}]
+  - [patch controllerrevisions/x, {data: !each [{}, {a: {}}]}, *smp]
 
 reading-heads:
-  - ["POST configmaps?dryRun=All", {apiVersion: !each [omit, "", null, v1, apps/v1], kind: !each [omit, "", Secret], metadata: *x}]
-  - ["POST configmaps?dryRun=All", !each [[], 1, {}, {metadata: !each [null, 1, [], ""]}, !text '{', !text 'NaN']]
+  - ["create configmaps?dryRun=All", {apiVersion: !each [omit, "", null, v1, apps/v1], kind: !each [omit, "", Secret], metadata: *x}]
+  - ["create configmaps?dryRun=All", !each [[], 1, {}, {metadata: !each [null, 1, [], ""]}, !text '{', !text 'NaN']]
 reading-types:
   - [*trypod, {metadata: *x, spec: !each [text, [], {containers: !each [{}, {a: b}, text, 1, [1], [[]]]}, {containers: [*a], nodeSelector: !each [[a], text, {a: null}, {a: 1}, {}]}, {containers: [{<<: *a, resources: {limits: !each [[1], {cpu: !each [0.5, "1000m", x, null]}]}}]}]}]
 reading-unknown-fields:
   - WARNINGS
   - *map
-  - [["POST serviceaccounts?dryRun=All&fieldValidation=", &how !each [Ignore, Warn, Strict]], !each [{metadata: *x}, {metadata: {name: x, a: b}, c: {d: e}, secrets: [{name: a, f: null}]}, !text '{"metadata":{"name":"w","name":"x"}}']]
-  - [["PATCH configmaps/x?dryRun=All&fieldValidation=", *how], !each [{a: b}, !text '{"data":{"a":"b","a":"c"}}'], !each [*merge, *smp]]
+  - [["create serviceaccounts?dryRun=All&fieldValidation=", &how !each [Ignore, Warn, Strict]], !each [{metadata: *x}, {metadata: {name: x, a: b}, c: {d: e}, secrets: [{name: a, f: null}]}, !text '{"metadata":{"name":"w","name":"x"}}']]
+  - [["patch configmaps/x?dryRun=All&fieldValidation=", *how], !each [{a: b}, !text '{"data":{"a":"b","a":"c"}}'], !each [*merge, *smp]]
 reading-what-is-carried:
   - [*trypod, {metadata: *x, spec: !each [{<<: &bare {containers: [*a]}, hostIPC: text}, {<<: *bare, dnsPolicy: Other}, {<<: *bare, hostAliases: [{ip: 1}]}]}]
   - *pod
-  - [PATCH pods/x/status, {status: {podIPs: [{}]}}, *merge]
+  - [patch pods/x/status, {status: {podIPs: [{}]}}, *merge]
 reading-owners:
-  - [POST configmaps, {metadata: {name: x, ownerReferences: [&owner {apiVersion: v1, kind: Pod, name: a, uid: a}, {<<: *owner, name: b}, *owner]}}]
-  - ["POST secrets?dryRun=All", {metadata: {name: x, ownerReferences: [{<<: *owner, apiVersion: !each [a/v1, a/b/v1, a/, /v1, ""]}]}}]
-  - ["POST secrets?dryRun=All", {metadata: {name: x, ownerReferences: [*owner, !each [{<<: *owner, uid: ""}, {<<: *owner, kind: "", uid: b}]]}}]
+  - [create configmaps, {metadata: {name: x, ownerReferences: [&owner {apiVersion: v1, kind: Pod, name: a, uid: a}, {<<: *owner, name: b}, *owner]}}]
+  - ["create secrets?dryRun=All", {metadata: {name: x, ownerReferences: [{<<: *owner, apiVersion: !each [a/v1, a/b/v1, a/, /v1, ""]}]}}]
+  - ["create secrets?dryRun=All", {metadata: {name: x, ownerReferences: [*owner, !each [{<<: *owner, uid: ""}, {<<: *owner, kind: "", uid: b}]]}}]
 reading-largest-body:
-  - ["POST configmaps?dryRun=All", !each [!text '{"metadata":{"name":"x"}}< *3145703>', !text '{"metadata":{"name":"x"}}< *3145704>']]
+  - ["create configmaps?dryRun=All", !each [!text '{"metadata":{"name":"x"}}< *3145703>', !text '{"metadata":{"name":"x"}}< *3145704>']]
 
 spelling-jobs:
-  - [POST jobs, {metadata: *x, spec: {manualSelector: !each [false], template: *once}}]
-  - [POST jobs, {metadata: {name: z}, spec: {template: *once, ttlSecondsAfterFinished: 1, managedBy: e.io/a}}]
-  - [POST jobs, {metadata: {name: m}, spec: {manualSelector: true, selector: *ofweb, template: {<<: *once, metadata: {labels: {app: web}}}}}]
-  - [!each [EDIT jobs/x, EDIT jobs/z, EDIT jobs/m], !each [{}, {spec: {manualSelector: null}}]]
+  - [create jobs, {metadata: *x, spec: {manualSelector: !each [false], template: *once}}]
+  - [create jobs, {metadata: {name: z}, spec: {template: *once, ttlSecondsAfterFinished: 1, managedBy: e.io/a}}]
+  - [create jobs, {metadata: {name: m}, spec: {manualSelector: true, selector: *ofweb, template: {<<: *once, metadata: {labels: {app: web}}}}}]
+  - [!each [edit jobs/x, edit jobs/z, edit jobs/m], !each [{}, {spec: {manualSelector: null}}]]
 spelling-cronjobs:
-  - ["POST cronjobs?dryRun=All", {metadata: *x, spec: {schedule: "@daily", jobTemplate: {spec: !each [{template: *once}, {template: *once, backoffLimit: !each [6, 1], suspend: !each [false, true]}, {template: *once, completionMode: NonIndexed, podReplacementPolicy: TerminatingOrFailed, manualSelector: false}]}}}]
-  - [POST cronjobs, {metadata: *x, spec: {schedule: "@daily", timeZone: !each [Mars/Base, Local, "", Europe/Berlin], jobTemplate: {spec: {template: *once}}}}]
-  - [EDIT cronjobs/x, !each [{}, {spec: {timeZone: !each [Mars/Base, null]}}]]
+  - ["create cronjobs?dryRun=All", {metadata: *x, spec: {schedule: "@daily", jobTemplate: {spec: !each [{template: *once}, {template: *once, backoffLimit: !each [6, 1], suspend: !each [false, true]}, {template: *once, completionMode: NonIndexed, podReplacementPolicy: TerminatingOrFailed, manualSelector: false}]}}}]
+  - [create cronjobs, {metadata: *x, spec: {schedule: "@daily", timeZone: !each [Mars/Base, Local, "", Europe/Berlin], jobTemplate: {spec: {template: *once}}}}]
+  - [edit cronjobs/x, !each [{}, {spec: {timeZone: !each [Mars/Base, null]}}]]
 spelling-addresses:
   - *pod
-  - [PATCH pods/x/status, {status: !each [{podIP: 10.1.0.1}, {}, {podIP: 10.1.0.2}, {podIPs: [{ip: 10.1.0.3}]}, {podIP: null}, {podIPs: [{ip: 10.1.0.2}, {ip: "fd00::1"}]}, {podIP: 10.1.0.4}, {podIP: null, podIPs: null}, {podIPs: [{ip: 10.1.0.5}]}, {podIPs: null}]}, *merge]
+  - [patch pods/x/status, {status: !each [{podIP: 10.1.0.1}, {}, {podIP: 10.1.0.2}, {podIPs: [{ip: 10.1.0.3}]}, {podIP: null}, {podIPs: [{ip: 10.1.0.2}, {ip: "fd00::1"}]}, {podIP: 10.1.0.4}, {podIP: null, podIPs: null}, {podIPs: [{ip: 10.1.0.5}]}, {podIPs: null}]}, *merge]
 spelling-accounts:
   - [*trypod, {metadata: *x, spec: {containers: [*a], serviceAccount: !each [omit, a], serviceAccountName: !each [omit, b]}}]
-  - [POST persistentvolumes, {metadata: *x, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /v}}}]
+  - [create persistentvolumes, {metadata: *x, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /v}}}]
 spelling-nothing:
-  - [POST roles, {metadata: *x, rules: []}]
-  - [POST leases, {metadata: *x}]
-  - [POST endpointslices, {metadata: *x, addressType: IPv4, endpoints: [{addresses: [10.1.0.1]}]}]
-  - [POST nodes, {metadata: *x}]
-  - [POST events, {metadata: *x, involvedObject: {namespace: NAMESPACE}}]
-  - !each [EDIT roles/x, EDIT leases/x, EDIT endpointslices/x, EDIT nodes/x, EDIT nodes/x/status, EDIT events/x, GET roles]
+  - [create roles, {metadata: *x, rules: []}]
+  - [create leases, {metadata: *x}]
+  - [create endpointslices, {metadata: *x, addressType: IPv4, endpoints: [{addresses: [10.1.0.1]}]}]
+  - [create nodes, {metadata: *x}]
+  - [create events, {metadata: *x, involvedObject: {namespace: NAMESPACE}}]
+  - !each [edit roles/x, edit leases/x, edit endpointslices/x, edit nodes/x, edit nodes/x/status, edit events/x, get roles]
 
 strict-targets:
-  - ["POST horizontalpodautoscalers?dryRun=All", &hpa {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: !each [Deployment, ReplicationController], apiVersion: !each [apps/v1, v1, omit]}}}]
-  - [POST horizontalpodautoscalers, {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
-  - ["PUT horizontalpodautoscalers/x?dryRun=All", *hpa]
+  - ["create horizontalpodautoscalers?dryRun=All", &hpa {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: !each [Deployment, ReplicationController], apiVersion: !each [apps/v1, v1, omit]}}}]
+  - [create horizontalpodautoscalers, {metadata: *x, spec: {maxReplicas: 2, scaleTargetRef: {name: a, kind: Deployment, apiVersion: apps/v1}}}]
+  - ["update horizontalpodautoscalers/x?dryRun=All", *hpa]
 strict-sleeps:
-  - [POST pods, {metadata: *x, spec: &sleeps {containers: [{<<: *a, lifecycle: {preStop: {sleep: {seconds: !each [31, 30]}}}}]}}]
-  - [POST deployments, {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: *sleeps}}}]
-  - [PATCH deployments/x, {spec: {template: {spec: {terminationGracePeriodSeconds: 29}}}}, *merge]
-  - [POST jobs, {metadata: *x, spec: {template: *once, podFailurePolicy: {rules: []}, podReplacementPolicy: !each [TerminatingOrFailed, Failed]}}]
-  - [PATCH jobs/x, {spec: {podReplacementPolicy: TerminatingOrFailed}}, *merge]
+  - [create pods, {metadata: *x, spec: &sleeps {containers: [{<<: *a, lifecycle: {preStop: {sleep: {seconds: !each [31, 30]}}}}]}}]
+  - [create deployments, {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: *sleeps}}}]
+  - [patch deployments/x, {spec: {template: {spec: {terminationGracePeriodSeconds: 29}}}}, *merge]
+  - [create jobs, {metadata: *x, spec: {template: *once, podFailurePolicy: {rules: []}, podReplacementPolicy: !each [TerminatingOrFailed, Failed]}}]
+  - [patch jobs/x, {spec: {podReplacementPolicy: TerminatingOrFailed}}, *merge]
 strict-sets:
-  - [POST statefulsets, {metadata: {name: !each [a.b, x]}, spec: {serviceName: !each [A_, a], selector: *ofweb, template: *web}}]
-  - [PATCH statefulsets/x, {spec: {template: {spec: {containers: [{name: a, image: ""}]}}}}, *merge]
+  - [create statefulsets, {metadata: {name: !each [a.b, x]}, spec: {serviceName: !each [A_, a], selector: *ofweb, template: *web}}]
+  - [patch statefulsets/x, {spec: {template: {spec: {containers: [{name: a, image: ""}]}}}}, *merge]
 
 refusals-in-words:
   - *map
   - AS first
   - *map
-  - DELETE configmaps/x
+  - delete configmaps/x
   - *map
   - *three
   - *three
-  - !each [GET deployments/z, GET configmaps/z, GET nodes/z, GET /api/v1/nothing, POST configmaps/x, "GET configmaps?limit=a"]
-  - [!each [EDIT deployments/x, EDIT configmaps/x], {metadata: {resourceVersion: <first.rv>}}]
-  - [DELETE deployments/x, {preconditions: {uid: other}}]
-  - DELETE deployments/x
-  - [POST poddisruptionbudgets, {metadata: *x}]
-  - [PUT poddisruptionbudgets/x, {metadata: *x}]
+  - !each [get deployments/z, get configmaps/z, get nodes/z, get /api/v1/nothing, create configmaps/x, "get configmaps?limit=a"]
+  - [!each [edit deployments/x, edit configmaps/x], {metadata: {resourceVersion: <first.rv>}}]
+  - [delete deployments/x, {preconditions: {uid: other}}]
+  - delete deployments/x
+  - [create poddisruptionbudgets, {metadata: *x}]
+  - [update poddisruptionbudgets/x, {metadata: *x}]
 refusals-by-field:
-  - [POST nodes, {metadata: *x, spec: !each [{taints: [{key: "?", effect: NoSchedule}]}, {podCIDRs: [a]}]}]
-  - [POST events, {metadata: *x, involvedObject: {namespace: NAMESPACE}, eventTime: "2020-01-01T00:00:00.000000Z"}]
-  - [POST /apis/events.k8s.io/v1/namespaces/NAMESPACE/events, {metadata: *x, regarding: {namespace: NAMESPACE}, eventTime: "2020-01-01T00:00:00.000000Z", type: Normal, action: a, reason: r, reportingInstance: i, reportingController: !each [omit, c, c]}]
-  - [DELETE /apis/events.k8s.io/v1/namespaces/NAMESPACE/events/x, {preconditions: {uid: other}}]
-  - [PATCH /apis/events.k8s.io/v1/namespaces/NAMESPACE/events/x, {reportingController: d}, *merge]
-  - [POST pods, {metadata: *x, spec: {containers: !each [[], [{name: a}], [{name: a}, {name: b}], [*a, *a]]}}]
+  - [create nodes, {metadata: *x, spec: !each [{taints: [{key: "?", effect: NoSchedule}]}, {podCIDRs: [a]}]}]
+  - [create events, {metadata: *x, involvedObject: {namespace: NAMESPACE}, eventTime: "2020-01-01T00:00:00.000000Z"}]
+  - [create /apis/events.k8s.io/v1/namespaces/NAMESPACE/events, {metadata: *x, regarding: {namespace: NAMESPACE}, eventTime: "2020-01-01T00:00:00.000000Z", type: Normal, action: a, reason: r, reportingInstance: i, reportingController: !each [omit, c, c]}]
+  - [delete /apis/events.k8s.io/v1/namespaces/NAMESPACE/events/x, {preconditions: {uid: other}}]
+  - [patch /apis/events.k8s.io/v1/namespaces/NAMESPACE/events/x, {reportingController: d}, *merge]
+  - [create pods, {metadata: *x, spec: {containers: !each [[], [{name: a}], [{name: a}, {name: b}], [*a, *a]]}}]
 
 warnings-of-names:
   - WARNINGS
   - [*trypod, {metadata: {name: !each [a.b, a]}, spec: {containers: [*a]}}]
-  - [!each [POST deployments, POST replicasets, POST daemonsets], {metadata: {name: a.b}, spec: {selector: *ofweb, template: *web}}]
-  - [POST replicationcontrollers, {metadata: {name: a.b}, spec: {template: *web}}]
-  - [POST jobs, {metadata: {name: a.b}, spec: {template: *once}}]
-  - [POST cronjobs, {metadata: {name: a.b}, spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [*a], imagePullSecrets: [{}]}}}}}}]
+  - [!each [create deployments, create replicasets, create daemonsets], {metadata: {name: a.b}, spec: {selector: *ofweb, template: *web}}]
+  - [create replicationcontrollers, {metadata: {name: a.b}, spec: {template: *web}}]
+  - [create jobs, {metadata: {name: a.b}, spec: {template: *once}}]
+  - [create cronjobs, {metadata: {name: a.b}, spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [*a], imagePullSecrets: [{}]}}}}}}]
 warnings-of-variables:
   - WARNINGS
   - [*trypod, {metadata: *x, spec: {initContainers: [{<<: *b, env: [{name: A}, {name: B}, {name: A}]}], containers: [{<<: *a, env: [{name: A, value: a}, !each [{name: B}, {name: A, value: !each [b, $(A), $(A)b, $(B)]}, {name: A, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]]}]}}]
@@ -218,8 +218,8 @@ warnings-of-twins:
   - [*trypod, {metadata: *x, spec: {containers: [*a], nodeSelector: !each [{beta.kubernetes.io/os: linux}, {kubernetes.io/os: linux}, {node-role.kubernetes.io/master: ""}]}}]
 warnings-of-changes:
   - WARNINGS
-  - [POST deployments, {metadata: *x, spec: {selector: *ofweb, template: *web}}]
-  - [PATCH deployments/x, !each [{spec: {template: {spec: {terminationGracePeriodSeconds: !each [0, -1]}}}}, {metadata: {labels: {a: b}}}, {spec: {replicas: 2}}], *merge]
-  - ["POST replicasets?dryRun=All", {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: {containers: [*a], terminationGracePeriodSeconds: !each [0, -1]}}}}]
-  - [POST pods, {metadata: *x, spec: {containers: [*a], imagePullSecrets: [{}]}}]
-  - [PATCH pods/x, {spec: {activeDeadlineSeconds: 5}}, *merge]
+  - [create deployments, {metadata: *x, spec: {selector: *ofweb, template: *web}}]
+  - [patch deployments/x, !each [{spec: {template: {spec: {terminationGracePeriodSeconds: !each [0, -1]}}}}, {metadata: {labels: {a: b}}}, {spec: {replicas: 2}}], *merge]
+  - ["create replicasets?dryRun=All", {metadata: *x, spec: {selector: *ofweb, template: {<<: *web, spec: {containers: [*a], terminationGracePeriodSeconds: !each [0, -1]}}}}]
+  - [create pods, {metadata: *x, spec: {containers: [*a], imagePullSecrets: [{}]}}]
+  - [patch pods/x, {spec: {activeDeadlineSeconds: 5}}, *merge]

@@ -2,19 +2,19 @@
 # The days on which clocks are changed are those of 2026.
 kinds: [CronJob, Job]
 words:
-  cron: "POST CronJob $1 spec.schedule=$2 spec.jobTemplate.spec={backoffLimit: 0, template: {spec: {nodeName: n, terminationGracePeriodSeconds: 0, restartPolicy: Never, containers: [{name: c, image: c}]}}}"
+  cron: "create CronJob $1 spec.schedule=$2 spec.jobTemplate.spec={backoffLimit: 0, template: {spec: {nodeName: n, terminationGracePeriodSeconds: 0, restartPolicy: Never, containers: [{name: c, image: c}]}}}"
   idle: spec.jobTemplate.spec.suspend=true
-  since: PATCH CronJob/status $1 status.lastScheduleTime=$2
+  since: patch CronJob/status $1 status.lastScheduleTime=$2
   long: since($1, "2024-06-10T00:00:00Z")
   due: cron($1, $2) idle spec.timeZone=$3; long($1)
   tick: cron(t, "0 0 1 1 *")
-  month: PATCH CronJob t spec.schedule="0 0 1 $1 *"; touch
-  ends: PATCH Pod/status $1 live status.phase=$2
+  month: patch CronJob t spec.schedule="0 0 1 $1 *"; touch
+  ends: patch Pod/status $1 live status.phase=$2
   policy: spec.concurrencyPolicy=$1
   keeps: spec.successfulJobsHistoryLimit=$1 spec.failedJobsHistoryLimit=$2
-  touch: PATCH CronJob t metadata.labels.at=rROUND
-  sleeps: PATCH CronJob t spec.suspend=$1
-  drop: DELETE Job all propagationPolicy=Background
+  touch: patch CronJob t metadata.labels.at=rROUND
+  sleeps: patch CronJob t spec.suspend=$1
+  drop: delete Job all propagationPolicy=Background
 stories:
   fields: due(a, "7 3 * * *"); due(b, "5/20 1 * * *"); due(c, "5-30/20 1 * * *"); due(d, "0 3-21/6 1 * *")
   fields-2: due(a, "58-59 23 * * *"); due(b, "* 23 1 * *"); due(c, "0 * 1 1 *"); due(d, "10,40 1 * * SUN-tue")
@@ -45,28 +45,28 @@ stories:
   to-come: cron(t, "@every 1s") idle spec.suspend=true; since(t, NOW+600); sleeps(false)
   deadline: cron(a, "0 0 1 1 *") idle spec.startingDeadlineSeconds=600; long(a); cron(b, "0 0 1 1 *") idle spec.startingDeadlineSeconds=40000000; long(b); cron(c, "* * * * *") spec.startingDeadlineSeconds=0; long(c) | | | | | |
   suspended: tick idle spec.suspend=true; long(t) | sleeps(false) | sleeps(true); drop
-  deleted: tick idle metadata.finalizers=[example.com/f]; DELETE CronJob t; long(t)
-  new-schedule: tick idle; long(t) | PATCH CronJob t spec.schedule="0 0 1 2 *"
+  deleted: tick idle metadata.finalizers=[example.com/f]; delete CronJob t; long(t)
+  new-schedule: tick idle; long(t) | patch CronJob t spec.schedule="0 0 1 2 *"
   allow: tick idle; long(t) | month(2)
   forbid: tick idle policy(Forbid); long(t) | month(2) | drop
   replace: tick idle policy(Replace); long(t) | month(2)
-  replace-refused: tick idle policy(Replace); long(t) | REFUSE Job delete times=2; month(2)
+  replace-refused: tick idle policy(Replace); long(t) | refuse_write Job delete times=2; month(2)
   started: tick idle; long(t) | long(t)
   forgotten: tick idle; long(t) | long(t) status.active=null
-  name-taken: tick idle; long(t) | PATCH Job all metadata.ownerReferences=null; long(t) status.active=null
-  name-of-another: 'tick idle; long(t); POST ConfigMap m | PATCH Job all metadata.ownerReferences=[{apiVersion: v1, kind: ConfigMap, name: m, uid: uid of ConfigMap m, controller: true}]; long(t) status.active=null'
-  namesake: 'tick idle; POST Job j spec={suspend: true, template: {spec: {restartPolicy: Never, containers: [{name: c, image: c}]}}}; PATCH CronJob/status t status.active=[{kind: Job, namespace: STORY, name: j, uid: other}]'
-  stale: HOLD Job; tick idle policy(Forbid); long(t) | month(2) | FREE Job
-  look-refused: tick idle; long(t) | REFUSE Job get times=2; drop
-  create-refused: REFUSE Job create times=2; tick idle; long(t)
-  status-refused: REFUSE CronJob/status change times=2; tick idle; long(t)
+  name-taken: tick idle; long(t) | patch Job all metadata.ownerReferences=null; long(t) status.active=null
+  name-of-another: 'tick idle; long(t); create ConfigMap m | patch Job all metadata.ownerReferences=[{apiVersion: v1, kind: ConfigMap, name: m, uid: uid of ConfigMap m, controller: true}]; long(t) status.active=null'
+  namesake: 'tick idle; create Job j spec={suspend: true, template: {spec: {restartPolicy: Never, containers: [{name: c, image: c}]}}}; patch CronJob/status t status.active=[{kind: Job, namespace: STORY, name: j, uid: other}]'
+  stale: hold Job; tick idle policy(Forbid); long(t) | month(2) | release Job
+  look-refused: tick idle; long(t) | refuse_write Job get times=2; drop
+  create-refused: refuse_write Job create times=2; tick idle; long(t)
+  status-refused: refuse_write CronJob/status update times=2; tick idle; long(t)
   ended-forgotten: {kinds: &pods [CronJob, Job, Pod], rounds: "tick; long(t) | ends(all, Succeeded) | long(t)"}
   successes: {kinds: *pods, rounds: "tick keeps(1, 0); month(2); long(t) | ends(all, Succeeded) | month(1); long(t) | ends(all, Succeeded) | drop"}
-  failures: {kinds: *pods, rounds: "tick keeps(0, 3); long(t) | month(2) | ends(all, Failed) | REFUSE Job delete times=1; PATCH CronJob t keeps(0, 1); PATCH CronJob t metadata.labels.a=b"}
-  leaving-counts: {kinds: *pods, rounds: "tick; long(t) | month(2) | ends(all, Succeeded) | PATCH Job 1 metadata.finalizers=[example.com/f]; DELETE Job 1 propagationPolicy=Background; PATCH CronJob t keeps(1, 1)"}
-  gone: tick idle; long(t) | DELETE CronJob t
+  failures: {kinds: *pods, rounds: "tick keeps(0, 3); long(t) | month(2) | ends(all, Failed) | refuse_write Job delete times=1; patch CronJob t keeps(0, 1); patch CronJob t metadata.labels.a=b"}
+  leaving-counts: {kinds: *pods, rounds: "tick; long(t) | month(2) | ends(all, Succeeded) | patch Job 1 metadata.finalizers=[example.com/f]; delete Job 1 propagationPolicy=Background; patch CronJob t keeps(1, 1)"}
+  gone: tick idle; long(t) | delete CronJob t
   one-of-two: cron(t, "0 0 1,2 1 *") idle; since(t, "2026-01-01T12:00:00Z")
   second-sunday: due(a, "0 3 8 3 *", America/New_York)
   first-of-summer: due(a, "0 3 4 10 *", Australia/Sydney)
   first-of-winter: due(a, "0 3 25 10 *", Europe/Berlin)
-  clearing-refused: {kinds: *pods, rounds: "tick; long(t) | ends(all, Failed) | REFUSE Job delete times=1; PATCH CronJob t keeps(0, 0)"}
+  clearing-refused: {kinds: *pods, rounds: "tick; long(t) | ends(all, Failed) | refuse_write Job delete times=1; patch CronJob t keeps(0, 0)"}

@@ -5,10 +5,10 @@ also: ['Pod\.spec\.(hostname|containers\.\d\.env)']
 uses: words/pods.yaml
 words:
   # parallelism, completions
-  job: POST Job work workload spec.manualSelector=true spec.template.spec.restartPolicy=Never spec.parallelism=$1 spec.completions=$2
+  job: create Job work workload spec.manualSelector=true spec.template.spec.restartPolicy=Never spec.parallelism=$1 spec.completions=$2
   indexed: job($1, $2) spec.completionMode=Indexed
   each: indexed($1, $2) spec.backoffLimitPerIndex=$3
-  edit: PATCH Job work
+  edit: patch Job work
   touch: edit note($1)
   size: edit spec.parallelism=$1
   limit: spec.backoffLimit=$1
@@ -16,7 +16,7 @@ words:
   again: spec.template.spec.restartPolicy=OnFailure
   ttl: spec.ttlSecondsAfterFinished=$1
   deadline: spec.activeDeadlineSeconds=$1
-  told: HOLD Job; $1; PATCH Job/status work $2; FREE Job
+  told: hold Job; $1; patch Job/status work $2; release Job
   exits: "status.containerStatuses=[{name: c, state: {terminated: {exitCode: $1, finishedAt: NOW$2}}}]"
   wins: phase($1, Succeeded) exits(0, $2)
   loses: phase($1, Failed) exits(1, $2)
@@ -46,33 +46,33 @@ stories:
   managed-here: job(1, 1) spec.managedBy=kubernetes.io/job-controller
   lets-go: pod(a); job(1, 1) | relabel(a, x)
   orphan-comes: job(0, 1) | pod(a) lasting
-  adoption-refused: pod(a); REFUSE Pod change; job(2, 2)
+  adoption-refused: pod(a); refuse_write Pod update; job(2, 2)
   tracked-orphan: pod(a) tracked; pod(b) kept
-  tracked-by-another: POST ConfigMap work; pod(a) tracked owner(v1, ConfigMap, work, true)
-  tracked-orphan-fails: fails(Pod, change); pod(a) tracked
+  tracked-by-another: create ConfigMap work; pod(a) tracked owner(v1, ConfigMap, work, true)
+  tracked-orphan-fails: fails(Pod, update); pod(a) tracked
   tracked-after-the-end: done | pod(b) tracked owner(batch/v1, Job, work, true)
-  two-jobs: job(1, 1); POST Job other body(spec.template.) spec.template.metadata.labels.app=x again | touch
-  is-gone: job(1, 1) slow | DELETE Job work propagationPolicy=Background
-  is-replaced: job(1, 1) slow | HOLD Job; DELETE Job work propagationPolicy=Background; job(1, 1); FREE Job
-  is-leaving: job(1, 3) kept | DELETE Job work propagationPolicy=Background; size(2)
+  two-jobs: job(1, 1); create Job other body(spec.template.) spec.template.metadata.labels.app=x again | touch
+  is-gone: job(1, 1) slow | delete Job work propagationPolicy=Background
+  is-replaced: job(1, 1) slow | hold Job; delete Job work propagationPolicy=Background; job(1, 1); release Job
+  is-leaving: job(1, 3) kept | delete Job work propagationPolicy=Background; size(2)
   shrinks: pod(a) lasting; pod(b) lasting; pod(c) lasting; up(a, -500); up(b, -490); job(2, 5) | size(1)
   shrinks-by-restarts: pod(a); pod(b); down(a, -5); down(b, -500) restarts(1); job(1, 5)
-  shrinks-unseen: job(3, 5) slow | well | HOLD Pod; HOLD Job; size(1); FREE Job | size(4) | FREE Pod
-  shrinks-and-tells: job(3, 5) slow | well | leave(one) | HOLD Job; size(0); FREE Job
-  shrinking-refused: job(2, 5) | well | REFUSE Pod delete; size(1) | size(3)
-  untracking-refused: job(1, 5) | REFUSE Pod change; size(0) | ALLOW Pod change; size(2)
-  shrinking-fails: job(1, 5) | REFUSE Pod delete times=2; size(0)
-  victim-changed-unseen: job(1, 5) slow | HOLD Pod; PATCH Pod one note; size(0) | FREE Pod
-  victim-gone-unseen: job(1, 5) | HOLD Pod; PATCH Pod one metadata.finalizers=null; kill(one); size(0) | size(2) | FREE Pod
-  tells-what-it-made: job(1, 5) | HOLD Pod; REFUSE Job/status change after=1; size(3)
-  tells-what-it-deleted: job(3, 5) slow patient | well | leave(one) | HOLD Pod; REFUSE Job/status change after=1; size(1)
-  tells-what-it-ended: job(3, 5) slow patient | well | leave(one) | HOLD Pod; REFUSE Job/status change after=1; edit deadline(1)
-  expects-pods: HOLD Pod; job(2, 5) | size(3) | FREE Pod
-  expects-before-it-fails: HOLD Pod; job(1, 5) deadline(3) | FREE Pod
-  expects-before-it-rests: HOLD Pod; job(1, 5) | edit spec.suspend=true | FREE Pod
+  shrinks-unseen: job(3, 5) slow | well | hold Pod; hold Job; size(1); release Job | size(4) | release Pod
+  shrinks-and-tells: job(3, 5) slow | well | leave(one) | hold Job; size(0); release Job
+  shrinking-refused: job(2, 5) | well | refuse_write Pod delete; size(1) | size(3)
+  untracking-refused: job(1, 5) | refuse_write Pod update; size(0) | allow Pod update; size(2)
+  shrinking-fails: job(1, 5) | refuse_write Pod delete times=2; size(0)
+  victim-changed-unseen: job(1, 5) slow | hold Pod; patch Pod one note; size(0) | release Pod
+  victim-gone-unseen: job(1, 5) | hold Pod; patch Pod one metadata.finalizers=null; kill(one); size(0) | size(2) | release Pod
+  tells-what-it-made: job(1, 5) | hold Pod; refuse_write Job/status update after=1; size(3)
+  tells-what-it-deleted: job(3, 5) slow patient | well | leave(one) | hold Pod; refuse_write Job/status update after=1; size(1)
+  tells-what-it-ended: job(3, 5) slow patient | well | leave(one) | hold Pod; refuse_write Job/status update after=1; edit deadline(1)
+  expects-pods: hold Pod; job(2, 5) | size(3) | release Pod
+  expects-before-it-fails: hold Pod; job(1, 5) deadline(3) | release Pod
+  expects-before-it-rests: hold Pod; job(1, 5) | edit spec.suspend=true | release Pod
   first-refused: fails(Pod, create); job(2, 5)
-  second-refused: HOLD Pod; fails(Pod, create) after=1; job(5, 5) | FREE Pod
-  creations-refused: REFUSE Pod create; job(2, 5)
+  second-refused: hold Pod; fails(Pod, create) after=1; job(5, 5) | release Pod
+  creations-refused: refuse_write Pod create; job(2, 5)
   suspended: job(1, 1) spec.suspend=true | touch | edit spec.suspend=false | touch | edit spec.suspend=true
   suspended-has-time: job(1, 1) deadline(13) | edit spec.suspend=true | edit spec.suspend=false | |
   suspended-and-done: won(a); job(1, 1) spec.suspend=true
@@ -80,7 +80,7 @@ stories:
   deadline-of-old: told(job(1, 1) deadline(100), status.startTime=NOW-500)
   deadline-before-back-off: lost-at(a, +100); job(1, 1) deadline(3)
   back-off-before-deadline: lost-at(a, -6); job(1, 1) deadline(100)
-  ending-refused: job(1, 1) | REFUSE Pod delete; edit deadline(1) | ALLOW Pod delete; size(2)
+  ending-refused: job(1, 1) | refuse_write Pod delete; edit deadline(1) | allow Pod delete; size(2)
   at-the-limit: lost(a); job(1, 1) limit(1) | loses(one live)
   beyond-the-limit: lost(a); pod(b) lasting; up(b); job(2, 2) limit(0) patient | edit limit(5) | wins(b)
   failure-before-success: lost(a); won(b); job(1, 1) limit(0)
@@ -110,19 +110,19 @@ stories:
   replaced-at-once: pod(a); down(a, -500); job(1, 1) | leave(a)
   replaced-when-failed: pod(a); down(a, -500); job(1, 1) patient | leave(a) | loses(a, -500)
   deleted-and-succeeded: pod(a); job(1, 2) limit(0) | once(leave(a); wins(a))
-  uncounted: pod(a); pod(b); job(2, 3) limit(1) | REFUSE Pod change; once(wins(a, -900); loses(b, -500)) | ALLOW Pod change; size(3)
-  uncounted-success-holds-the-end: pod(a); job(1, 1) | REFUSE Pod change; wins(a) | ALLOW Pod change; size(3)
-  uncounted-failure-holds-the-end: pod(a); job(1, 1) limit(0) | REFUSE Pod change; loses(a) | ALLOW Pod change; size(3)
-  uncounted-failures-add-up: pod(a); pod(b); job(2, 2) limit(1) | REFUSE Pod change; loses(a, +100) | loses(b); size(3)
-  uncounted-failure-succeeds: pod(a); down(a, -500); job(1, 3) | REFUSE Pod change; leave(a) | wins(a); size(1) limit(5)
-  counted-once-unseen: pod(a); job(1, 3) | REFUSE Pod change; wins(a) | HOLD Pod; ALLOW Pod change; edit limit(4) | edit limit(5) | FREE Pod
-  counting-refused: pod(a); job(1, 1) | REFUSE Job/status change; wins(a) | ALLOW Job/status change; size(2)
-  counting-fails: pod(a); job(1, 1) | fails(Job/status, change); wins(a)
-  second-count-refused: pod(a); job(1, 1) | REFUSE Job/status change after=1; wins(a) | ALLOW Job/status change; size(2)
-  counted-in-one-sync: pod(a); job(1, 1) | HOLD Job; wins(a)
-  untracking-fails: pod(a); job(1, 1) | REFUSE Pod change times=2; wins(a)
-  gone-unseen: pod(a); job(1, 1) | HOLD Job; DELETE Job work propagationPolicy=Background; wins(a)
-  idle: {counts: [change Job/status, change Pod], rounds: "job(1, 2) | touch | wins(one) | touch"}
+  uncounted: pod(a); pod(b); job(2, 3) limit(1) | refuse_write Pod update; once(wins(a, -900); loses(b, -500)) | allow Pod update; size(3)
+  uncounted-success-holds-the-end: pod(a); job(1, 1) | refuse_write Pod update; wins(a) | allow Pod update; size(3)
+  uncounted-failure-holds-the-end: pod(a); job(1, 1) limit(0) | refuse_write Pod update; loses(a) | allow Pod update; size(3)
+  uncounted-failures-add-up: pod(a); pod(b); job(2, 2) limit(1) | refuse_write Pod update; loses(a, +100) | loses(b); size(3)
+  uncounted-failure-succeeds: pod(a); down(a, -500); job(1, 3) | refuse_write Pod update; leave(a) | wins(a); size(1) limit(5)
+  counted-once-unseen: pod(a); job(1, 3) | refuse_write Pod update; wins(a) | hold Pod; allow Pod update; edit limit(4) | edit limit(5) | release Pod
+  counting-refused: pod(a); job(1, 1) | refuse_write Job/status update; wins(a) | allow Job/status update; size(2)
+  counting-fails: pod(a); job(1, 1) | fails(Job/status, update); wins(a)
+  second-count-refused: pod(a); job(1, 1) | refuse_write Job/status update after=1; wins(a) | allow Job/status update; size(2)
+  counted-in-one-sync: pod(a); job(1, 1) | hold Job; wins(a)
+  untracking-fails: pod(a); job(1, 1) | refuse_write Pod update times=2; wins(a)
+  gone-unseen: pod(a); job(1, 1) | hold Job; delete Job work propagationPolicy=Background; wins(a)
+  idle: {counts: [update Job/status, update Pod], rounds: "job(1, 2) | touch | wins(one) | touch"}
   code-fails-it: lost(a); job(1, 1) codes(FailJob, In, 1)
   other-code: lost(a); job(1, 1) codes(FailJob, In, 2)
   code-not-in: lost(a); job(1, 1) codes(FailJob, NotIn, 2)
@@ -135,7 +135,7 @@ stories:
   disruption-ignored: lost(a) disrupted(True); lost(b) disrupted(False); lost(c); job(1, 1) disruptions(Ignore)
   indexes: indexed(2, 4) | wins(1) | wins(one live) | wins(one live) | wins(one live)
   indexes-told: told(indexed(3, 12), status.completedIndexes="0,2-4,6,7,11" status.succeeded=7) | wins(one)
-  indexes-shrink: indexed(0, 6) | PATCH Job/status work status.completedIndexes="1-3,5" status.succeeded=4 | size(6) | size(3) spec.completions=3 | size(0) spec.completions=0
+  indexes-shrink: indexed(0, 6) | patch Job/status work status.completedIndexes="1-3,5" status.succeeded=4 | size(6) | size(3) spec.completions=3 | size(0) spec.completions=0
   index-variable: "indexed(1, 1) spec.template.spec.containers=[{name: c, image: web:1, env: [{name: A, value: b}]}, {name: d, image: d, env: [{name: JOB_COMPLETION_INDEX, value: x}]}] spec.template.spec.initContainers=[{name: i, image: i}]"
   index-twice: pod(a) nr(0); pod(b) nr(0); pod(c) nr(0); up(b); indexed(3, 3)
   index-twice-and-too-many: pod(a) nr(0); pod(b) nr(0); pod(c) nr(1); pod(d) nr(2); up(b); down(d); indexed(2, 3)
@@ -145,7 +145,7 @@ stories:
   index-is-leaving: pod(a) nr(0); down(a, -500); indexed(1, 3) | leave(a)
   index-is-waited-for: pod(a) nr(0) kept; indexed(1, 3) patient | leave(a); size(2) | loses(a, -500)
   index-untracked: each(0, 2, 0) | once(won(a, nr(0) owner(batch/v1, Job, work, true)); lost(b, nr(1) owner(batch/v1, Job, work, true))) | size(2)
-  index-ends-uncounted: pod(a) nr(0); indexed(1, 1) | REFUSE Pod change; wins(a)
+  index-ends-uncounted: pod(a) nr(0); indexed(1, 1) | refuse_write Pod update; wins(a)
   index-tries: each(1, 2, 1) | loses(one, -500) | loses(one live, -500) | wins(one live)
   index-backs-off: lost-at(a, -26, nr(0) tries(1) ignored(1)); lost-at(b, +13, nr(1)); each(2, 2, 5) | |
   index-backs-off-alone: lost-at(a, +3, nr(0)); each(2, 2, 5) |
@@ -165,26 +165,26 @@ stories:
   enough-but-failed: "won(a, nr(0)); lost(b, nr(1)); indexed(1, 3) limit(0) enough([{succeededCount: 1}])"
   lives-no-longer: done ttl(0)
   lives-a-while: lost(a); job(1, 1) limit(0) ttl(13) |
-  lives-longer-unseen: done ttl(13) | HOLD Job; edit ttl(23) |
-  lives-for-ever-unseen: done ttl(13) | HOLD Job; edit ttl(null)
-  lives-and-is-gone: {counts: [get Job, delete Job], rounds: "job(1, 0) ttl(13) | HOLD Job; DELETE Job work propagationPolicy=Background |"}
-  lives-and-is-leaving: {counts: [delete Job], rounds: "job(1, 0) kept ttl(13) | DELETE Job work propagationPolicy=Background"}
-  lives-and-leaves-unseen: {counts: [delete Job], rounds: "job(1, 0) kept ttl(13) | HOLD Job; DELETE Job work propagationPolicy=Background"}
+  lives-longer-unseen: done ttl(13) | hold Job; edit ttl(23) |
+  lives-for-ever-unseen: done ttl(13) | hold Job; edit ttl(null)
+  lives-and-is-gone: {counts: [get Job, delete Job], rounds: "job(1, 0) ttl(13) | hold Job; delete Job work propagationPolicy=Background |"}
+  lives-and-is-leaving: {counts: [delete Job], rounds: "job(1, 0) kept ttl(13) | delete Job work propagationPolicy=Background"}
+  lives-and-leaves-unseen: {counts: [delete Job], rounds: "job(1, 0) kept ttl(13) | hold Job; delete Job work propagationPolicy=Background"}
   lives-through-failures: job(1, 0) | fails(Job, get); fails(Job, delete); edit ttl(0)
   lives-while-its-pods-do: won(a, kept); job(1, 1) ttl(3)
-  expects-no-more: HOLD Pod; job(1, 1) gives-up
-  not-failed: 'job(0, 1) | PATCH Job/status work status.conditions=[{type: Failed, status: "False"}]; size(1)'
+  expects-no-more: hold Pod; job(1, 1) gives-up
+  not-failed: 'job(0, 1) | patch Job/status work status.conditions=[{type: Failed, status: "False"}]; size(1)'
   over-is-over: lost(a); job(1, 1) limit(0) | edit limit(5); pod(b)
   over-and-done: done | size(2); pod(b)
   over-is-not-suspended: lost(a); pod(b) lasting; job(1, 1) limit(0) patient spec.suspend=true
-  enough-is-not-suspended: pod(a); job(1, 1) | HOLD Job; REFUSE Job/status change; wins(a) | edit spec.suspend=true; FREE Job; ALLOW Job/status change; size(2)
-  held-after-the-end: done | pod(b) tracked owner(batch/v1, Job, work, true); PATCH Pod b note; touch
+  enough-is-not-suspended: pod(a); job(1, 1) | hold Job; refuse_write Job/status update; wins(a) | edit spec.suspend=true; release Job; allow Job/status update; size(2)
+  held-after-the-end: done | pod(b) tracked owner(batch/v1, Job, work, true); patch Pod b note; touch
   none-of-none: pod(a) nr(0); indexed(1, 0)
-  untracked-victim: {counts: [change Pod], rounds: "pod(a); job(1, 2) | PATCH Pod a metadata.finalizers=null | size(0)"}
-  ending-is-not-waited-for: pod(a) lasting; job(1, 1) | HOLD Pod; fails(Job/status, change); edit deadline(1)
-  tracked-again: pod(a); job(1, 3) | wins(a) | PATCH Pod a tracked
+  untracked-victim: {counts: [update Pod], rounds: "pod(a); job(1, 2) | patch Pod a metadata.finalizers=null | size(0)"}
+  ending-is-not-waited-for: pod(a) lasting; job(1, 1) | hold Pod; fails(Job/status, update); edit deadline(1)
+  tracked-again: pod(a); job(1, 3) | wins(a) | patch Pod a tracked
   index-is-taken-over: pod(a) nr(0) tries(1); each(1, 1, 5) patient | leave(a) | loses(a, -500)
-  tells-no-refused-pod: job(0, 5) | REFUSE Pod create; size(1)
+  tells-no-refused-pod: job(0, 5) | refuse_write Pod create; size(1)
   deleted-at-once: pod(a); job(1, 1) | kill(a) |
   disruption-fails-it: lost(a) disrupted(True); job(1, 1) disruptions(FailJob)
   no-disruption: lost(a) disrupted(False); job(1, 1) disruptions(FailJob)

@@ -4,15 +4,15 @@ counts: [create Pod, delete Pod]
 also: ['.*fullyLabeledReplicas']
 uses: words/pods.yaml
 words:
-  set: POST ReplicaSet web workload spec.replicas=$1
-  size: PATCH ReplicaSet web spec.replicas=$1
-  touch: PATCH ReplicaSet web note($1)
+  set: create ReplicaSet web workload spec.replicas=$1
+  size: patch ReplicaSet web spec.replicas=$1
+  touch: patch ReplicaSet web note($1)
   cost: 'metadata.annotations={controller.kubernetes.io/pod-deletion-cost: "$1"}'
   two: pod(a); pod(b)
   crowd: pod(a) spec.nodeName=m cost(0); pod(b); pod(c); up(a, -5); up(b, -100); up(c, -1000)
-  parent: POST ConfigMap p
+  parent: create ConfigMap p
   child: owner(v1, ConfigMap, p, true)
-  rc: POST ReplicationController web body(spec.template.) spec.replicas=$1
+  rc: create ReplicationController web body(spec.template.) spec.replicas=$1
 stories:
   grows: set(8) | size(0)
   unbound-first: pod(a); pod(b) spec.nodeName=null spec.schedulerName=nobody cost(5); set(1)
@@ -33,10 +33,10 @@ stories:
   crowded-in-a-family: parent; crowd; set(2) child
   crowded-by-a-sibling: >
     parent; pod(a) spec.nodeName=m; pod(b); up(a, -5); up(b, -1000);
-    POST ReplicaSet old workload child spec.selector.matchLabels.app=old spec.template.metadata.labels.app=old | set(1) child
+    create ReplicaSet old workload child spec.selector.matchLabels.app=old spec.template.metadata.labels.app=old | set(1) child
   crowded-by-strangers: parent; pod(a) spec.nodeName=m; pod(b); pod(c) metadata.labels.app=x; pod(d); phase(d, Failed); up(a, -5); up(b, -1000); set(1) child
   available: two; up(a, -97); up(b, -87); set(2) spec.minReadySeconds=100 | | down(a)
-  labelled: pod(a); set(2) spec.template.metadata.labels.tier=x | PATCH Pod a metadata.labels.tier=y | PATCH Pod a metadata.labels.tier=x
+  labelled: pod(a); set(2) spec.template.metadata.labels.tier=x | patch Pod a metadata.labels.tier=y | patch Pod a metadata.labels.tier=x
   template: set(1) spec.template.metadata.annotations.a=b spec.template.metadata.finalizers=[example.com/kept] | size(0)
   ended: pod(a); phase(a, Succeeded); set(1) | phase(one live, Failed) | relabel(all ended, x)
   leaving-orphan: pod(a); leave(a); set(1)
@@ -44,32 +44,32 @@ stories:
   further-owner: parent; pod(a) owner(v1, ConfigMap, p, false); set(1) | relabel(a, x) | relabel(a, web) cost(5)
   owned-not-managed: set(1) | pod(a) cost(5) owner(apps/v1, ReplicaSet, web, false)
   orphan-comes: set(1) | pod(a) cost(5) | pod(b) metadata.labels.app=x | disown(a)
-  owner-goes: two; set(2) kept | DELETE ReplicaSet web; relabel(a, x); pod(c) | size(0)
-  owner-goes-unseen: set(0) kept | HOLD ReplicaSet; DELETE ReplicaSet web; pod(a) | FREE ReplicaSet
-  owner-gone-unseen: set(0) | HOLD ReplicaSet; DELETE ReplicaSet web; pod(a) | set(1); PATCH Pod a metadata.labels.b=c | FREE ReplicaSet
-  orphan-gone-unseen: two | HOLD Pod; kill(a); kill(b); set(1) | FREE Pod
-  orphan-changed-unseen: pod(a) | HOLD Pod; PATCH Pod a note; set(1) | FREE Pod
-  orphan-replaced-unseen: pod(a) | HOLD Pod; kill(a); pod(a) metadata.labels.app=x; set(1) | FREE Pod
-  adoption-refused: pod(a); REFUSE Pod change; set(2) | ALLOW Pod change; touch
-  adoption-fails: pod(a); fails(Pod, change); set(1)
-  owner-unread: pod(a); REFUSE ReplicaSet get; set(2) | ALLOW ReplicaSet get; touch
-  owner-not-asked: REFUSE ReplicaSet get; set(1)
-  release-refused: pod(a); set(1) | REFUSE Pod change; relabel(a, x) | HOLD Pod; kill(a); ALLOW Pod change; touch | FREE Pod
-  expects-pods: HOLD Pod; set(2) | size(3) | FREE Pod
-  expects-one: HOLD Pod; set(1) | touch | FREE Pod; size(2)
-  expects-deletions: set(2) | HOLD Pod; size(1) | size(3) | FREE Pod
-  expects-leaving: set(2) slow | size(1) | size(2) | kill(all deleting)
-  expects-no-more: HOLD Pod; set(1) gives-up
-  namesake-expects-nothing: HOLD Pod; set(1) | DELETE ReplicaSet web; set(2)
-  victim-gone-unseen: {counts: [create Pod], rounds: "pod(a); set(1) | HOLD Pod; kill(a); size(0) | size(2) | FREE Pod"}
-  first-refused: HOLD Pod; fails(Pod, create); set(4) | FREE Pod
-  second-refused: HOLD Pod; fails(Pod, create) after=1; set(8) | FREE Pod
-  one-of-two-refused: HOLD Pod; fails(Pod, create) after=1; set(2) | touch | FREE Pod
-  fourth-refused: HOLD Pod; fails(Pod, create) after=3; set(9) | FREE Pod
-  last-refused: fails(Pod, create) after=3; set(5) | HOLD Pod; size(6) | touch
-  creations-refused: REFUSE Pod create after=1; set(3) | touch | ALLOW Pod create; touch
-  deletions-refused: set(2) | REFUSE Pod delete; size(1) | REFUSE Pod create; size(3) | ALLOW Pod delete; size(0)
-  deletion-fails: set(3) | HOLD Pod; fails(Pod, delete); size(0) | FREE Pod
-  status-fails: set(1) | REFUSE ReplicaSet/status change times=3; well
-  idle: {counts: [change ReplicaSet/status, change Pod], rounds: "set(1) | PATCH Pod one note | well"}
-  replication: {kinds: [ReplicationController, Pod], rounds: "rc(1) | pod(a) cost(5) | up(a) | REFUSE Pod create; kill(a)"}
+  owner-goes: two; set(2) kept | delete ReplicaSet web; relabel(a, x); pod(c) | size(0)
+  owner-goes-unseen: set(0) kept | hold ReplicaSet; delete ReplicaSet web; pod(a) | release ReplicaSet
+  owner-gone-unseen: set(0) | hold ReplicaSet; delete ReplicaSet web; pod(a) | set(1); patch Pod a metadata.labels.b=c | release ReplicaSet
+  orphan-gone-unseen: two | hold Pod; kill(a); kill(b); set(1) | release Pod
+  orphan-changed-unseen: pod(a) | hold Pod; patch Pod a note; set(1) | release Pod
+  orphan-replaced-unseen: pod(a) | hold Pod; kill(a); pod(a) metadata.labels.app=x; set(1) | release Pod
+  adoption-refused: pod(a); refuse_write Pod update; set(2) | allow Pod update; touch
+  adoption-fails: pod(a); fails(Pod, update); set(1)
+  owner-unread: pod(a); refuse_write ReplicaSet get; set(2) | allow ReplicaSet get; touch
+  owner-not-asked: refuse_write ReplicaSet get; set(1)
+  release-refused: pod(a); set(1) | refuse_write Pod update; relabel(a, x) | hold Pod; kill(a); allow Pod update; touch | release Pod
+  expects-pods: hold Pod; set(2) | size(3) | release Pod
+  expects-one: hold Pod; set(1) | touch | release Pod; size(2)
+  expects-deletions: set(2) | hold Pod; size(1) | size(3) | release Pod
+  expects-leaving: set(2) slow | size(1) | size(2) | kill(all terminating)
+  expects-no-more: hold Pod; set(1) gives-up
+  namesake-expects-nothing: hold Pod; set(1) | delete ReplicaSet web; set(2)
+  victim-gone-unseen: {counts: [create Pod], rounds: "pod(a); set(1) | hold Pod; kill(a); size(0) | size(2) | release Pod"}
+  first-refused: hold Pod; fails(Pod, create); set(4) | release Pod
+  second-refused: hold Pod; fails(Pod, create) after=1; set(8) | release Pod
+  one-of-two-refused: hold Pod; fails(Pod, create) after=1; set(2) | touch | release Pod
+  fourth-refused: hold Pod; fails(Pod, create) after=3; set(9) | release Pod
+  last-refused: fails(Pod, create) after=3; set(5) | hold Pod; size(6) | touch
+  creations-refused: refuse_write Pod create after=1; set(3) | touch | allow Pod create; touch
+  deletions-refused: set(2) | refuse_write Pod delete; size(1) | refuse_write Pod create; size(3) | allow Pod delete; size(0)
+  deletion-fails: set(3) | hold Pod; fails(Pod, delete); size(0) | release Pod
+  status-fails: set(1) | refuse_write ReplicaSet/status update times=3; well
+  idle: {counts: [update ReplicaSet/status, update Pod], rounds: "set(1) | patch Pod one note | well"}
+  replication: {kinds: [ReplicationController, Pod], rounds: "rc(1) | pod(a) cost(5) | up(a) | refuse_write Pod create; kill(a)"}

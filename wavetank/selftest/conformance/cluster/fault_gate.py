@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import Any
 
 GATE_COMMANDS = ("HOLD", "FREE", "REFUSE", "ALLOW")
-"""The moves that configure the gate."""
+"""The moves that configure the gate, as recordings store them."""
 
 VERB_BY_HTTP_METHOD = {
     "POST": "create",

@@ -19,21 +19,23 @@ Keys of a script:
 ``|`` ends a round of ten seconds, and ``;`` a move. Moves are up to 0.2 s apart and the snapshot is
 taken after 9.5 s, so timers should expire around the fourth second. The moves are:
 
-- ``POST``, ``PATCH`` (a merge patch), ``PUT`` or ``DELETE``, then ``Kind[/subresource] WHICH``.
-  WHICH is a name, or ``all``, ``one`` or an index among the objects of the last snapshot that match
-  the filters after it: ``ready``, ``unready``, ``live``, ``ended``, ``staying``, ``deleting``,
+- ``create``, ``patch`` (a merge patch), ``update`` or ``delete``, then ``Kind[/subresource]
+  WHICH``. WHICH is a name, or ``all``, ``one`` or an index among the last snapshot's objects that
+  match the filters: ``ready``, ``unready``, ``live``, ``ended``, ``staying``, ``terminating``,
   ``bound``, ``unbound``, the type of a true condition, or ``~TEXT`` (the object's JSON, without
   quotes and spaces, contains TEXT). ``a.b.c=YAML`` sets a field of the body; later fields merge
   into earlier ones, and a number in the path indexes an earlier list.
-- ``HOLD Kind``, ``FREE Kind``: in between, no informer receives the scenario's events of that kind.
-- ``REFUSE Kind[/subresource] VERB [after=N] [times=N]``, ``ALLOW ...``: matching requests get 503.
-  VERB is ``create``, ``change``, ``delete`` or ``get``. Real controllers back off, so refuse only a
-  few times, or touch the object after ``ALLOW``.
-- ``WAIT``: skip the comparison after this round, for controllers that poll.
+- ``hold Kind``, ``release Kind``: in between, no informer gets the scenario's events of that kind.
+- ``refuse_write Kind[/subresource] VERB [after=N] [times=N]``, ``allow ...``: matching requests get
+  503. VERB is ``create``, ``update`` (also a patch), ``delete`` or ``get``. Real controllers back
+  off, so refuse only a few times, or touch the object after ``allow``.
+- ``skip_comparison``: do not compare after this round, for controllers that poll.
+
+A macro hides a word of the same name. ``core/support/script_words.py`` has the words' synonyms.
 
 Placeholders are ``NOW``, ``NOW-600`` and ``NOW+3`` (seconds from the start of the round), ``STORY``
 (the scenario's name, which should prefix nodes and volumes), ``ROUND``, ``PLACE`` (the object's
-index) and ``uid of Job work``. A node's heartbeat is ``PATCH Lease STORY-a spec.renewTime=NOW``; it
+index) and ``uid of Job work``. A node's heartbeat is ``patch Lease STORY-a spec.renewTime=NOW``; it
 is unreachable after 19 s without one. A zone is large above four nodes, and the pod garbage
 collector keeps two terminated pods.
 """
@@ -49,6 +51,7 @@ from typing import Any
 import yaml
 
 from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERB_BY_HTTP_METHOD
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
@@ -58,6 +61,7 @@ from wavetank.selftest.conformance.cluster.themes import (
     OBJECT_STATE_SELECTORS,
     ScenarioSpec,
     expand_steps,
+    move_in_stored_words,
 )
 
 MAX_MACRO_DEPTH = 20
@@ -123,11 +127,16 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
         settings["kinds"],
         len(rounds),
         partial(_steps_of_round, rounds),
-        counts,
+        [_count_in_stored_words(each) for each in counts],
         also,
         besides,
         bool(settings.get("alone")),
     )
+
+
+def _count_in_stored_words(request: str) -> str:
+    verb, space, kind = request.partition(" ")
+    return stored_word(Notation.CLUSTER, verb, is_command=False) + space + kind
 
 
 def _steps_of_round(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
@@ -165,7 +174,7 @@ def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
 
 
 def _parse_step(move: str) -> list[Any]:
-    head, body = [], dict[str, Any]()
+    written, body = [], dict[str, Any]()
     for piece in filter(None, _split_outside_brackets(move, " ")):
         if field := _FIELD_ASSIGNMENT_PATTERN.fullmatch(piece):
             value = yaml.safe_load(field[2])
@@ -173,8 +182,8 @@ def _parse_step(move: str) -> list[Any]:
                 value = {key: value}
             body = _deep_merge(body, value)
         else:
-            head.append(piece)
-    match head:
+            written.append(piece)
+    match head := move_in_stored_words(written):
         case ["WAIT"]:
             head += ["Namespace", "STORY"]
         case ["HOLD" | "FREE", kind] if kind in KINDS:
@@ -190,7 +199,10 @@ def _parse_step(move: str) -> list[Any]:
         ):
             pass
         case _:
-            raise ValueError(f"expected METHOD Kind WHICH [STATE...], found {' '.join(head)!r}")
+            hint = unknown_command_hint(Notation.CLUSTER, head[0])
+            raise ValueError(
+                f"expected METHOD Kind WHICH [STATE...], found {' '.join(written)!r}{hint}"
+            )
     return [" ".join(head), body]
 
 

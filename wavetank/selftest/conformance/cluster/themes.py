@@ -12,8 +12,10 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.support.script_words import Notation, stored_command, stored_word
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.times import format_time
+from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
 
@@ -71,9 +73,9 @@ def load_themes() -> dict[str, Any]:
 
 def generate_scenario(theme: str, seed: int, place: int, rounds: int) -> ScenarioSpec:
     """Return the scenario with this index (``place``) for a theme and a seed."""
-    said, random = load_themes()[theme], Random(f"{theme}-{seed}-{place}")
+    definition, random = load_themes()[theme], Random(f"{theme}-{seed}-{place}")
     return ScenarioSpec(
-        f"{theme}-{seed}", said["kinds"], rounds, partial(_generate_steps, said, random)
+        f"{theme}-{seed}", definition["kinds"], rounds, partial(_generate_steps, definition, random)
     )
 
 
@@ -95,10 +97,18 @@ def _generate_steps(theme: Any, random: Random, stage: ScenarioClient, number: i
     return next(filter(None, draws), [])
 
 
+def move_in_stored_words(head: list[str]) -> list[str]:
+    """Return the words of a move, without its body, as a recording stores them."""
+    head = stored_command(Notation.CLUSTER, " ".join(head[:3])).split(" ", 2) + head[3:]
+    names = 2 if head[0] in GATE_COMMANDS else 3  # a verb or the states follow
+    terms = (stored_word(Notation.CLUSTER, each, is_command=False) for each in head[names:])
+    return [*head[:names], *terms]
+
+
 def expand_steps(
     line: Any, stage: ScenarioClient, number: int, random: Random | None = None
 ) -> list[Any]:
-    """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
+    """Expand ``[head, body]`` into arguments for ``ScenarioClient.move`` in the round ``number``.
 
     Without ``random``, ``one`` selects the first matching object.
     """
@@ -107,7 +117,7 @@ def expand_steps(
         text = text.replace(word, meant)
     text = re.sub(r"NOW([+-]\d+)?", lambda by: format_time(now + int(by[1] or 0)), text)
     head, body = json.loads(text)
-    method, what, which, *states = head.split()
+    method, what, which, *states = move_in_stored_words(head.split())
     if which not in ("one", "all") and not which.isdecimal():
         return [[method, what, which, body]]
     places = [

@@ -19,7 +19,8 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.machines.behaviour import Behaviour
@@ -41,11 +42,12 @@ VOLUME_PREFIX = "played/disk/"
 """The prefix of a volume's name in a real node's status."""
 
 NODE_STEPS = ("crash", "start", "lose_power")
-"""The moves that act on the node and are not API requests."""
+"""The moves that act on the node and are not API requests, as recordings store them."""
 
 SETUP_STEPS = [["POST", "PriorityClass", "high", {"value": 1000}]]
 """The moves that are made before any scenario."""
 
+_HTTP_METHODS = ("POST", "GET", "PUT", "PATCH", "DELETE")
 _FIELDS_IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
 
 
@@ -53,13 +55,14 @@ def bundled_scenarios() -> list[Any]:
     """Return the scenarios that come with wavetank, ready to be recorded."""
     definitions = yaml.safe_load(SCENARIO_FILE.read_text(encoding="utf-8"))
     return [
-        _expand_scenario(name, definition)
+        expand_scenario(name, definition)
         for name, definition in definitions.items()
         if name != "parts"
     ]
 
 
-def _expand_scenario(name: str, definition: Any) -> Any:
+def expand_scenario(name: str, definition: Any) -> Any:
+    """Return a scenario, ready to be recorded. Raises :class:`BadInput` for an unknown move."""
     story = {key: value for key, value in definition.items() if isinstance(key, str)}
     story |= {
         "name": name,
@@ -72,15 +75,20 @@ def _expand_scenario(name: str, definition: Any) -> Any:
     ]
     for second in sorted(key for key in definition if isinstance(key, int)):
         for words, body in definition[second].items():
-            match words.split():
-                case [move] if move in NODE_STEPS:
+            match stored_command(Notation.KUBELET, words).split():
+                case [move] if words in NODE_STEPS or (move in NODE_STEPS and body is None):
                     story["moves"].append([second, move])
-                case [pod]:
+                case [_]:
                     story["moves"].append(
-                        [second, "POST", "Pod", pod, _build_pod_manifest(story, pod, body)]
+                        [second, "POST", "Pod", words, _build_pod_manifest(story, words, body)]
                     )
-                case [method, kind, *which]:
+                case [method, kind, *which] if method in _HTTP_METHODS:
                     story["moves"].append([second, method, kind, *(which or [name]), body or {}])
+                case [word, *_]:
+                    raise BadInput(
+                        f"{SCENARIO_FILE.name}: {name}: second {second}: invalid move "
+                        f"{short_repr(words)}{unknown_command_hint(Notation.KUBELET, word)}"
+                    )
     return story
 
 

@@ -9,15 +9,15 @@ autoscaler:
   the highest of five minutes: |
     Deployment web replicas=6; Scaler h queueeach=1 between=2:20 load=queue:4; look
     Scaler h load=queue:5; look
-    Scaler h load=queue:1; wait 262
-    wait 15
-    wait 15
-    wait 15
-    wait 15
+    Scaler h load=queue:1; jump 262
+    jump 15
+    jump 15
+    jump 15
+    jump 15
   five minutes of a behavior that names no window: |
     Deployment web replicas=6; Scaler h queueeach=1 up=Max:0 adds=Pods:4:15 down=Max removes=Percent:100:15 load=queue:4; look
-    wait 292
-    wait 15
+    jump 292
+    jump 15
   out of bounds: |
     Deployment web replicas=9; Scaler h queueeach=1 between=2:8 load=queue:8; look
     look
@@ -40,23 +40,23 @@ autoscaler:
   no target: |
     Scaler h queueeach=1 load=queue:2; look
     Deployment web replicas=1; look
-    refuse get web 500; look
+    refuse_write get web 500; look
     look
   a target of an unknown kind: |
     Scaler h queueeach=1 target=Nothing:web; look
   the target cannot be scaled: |
     Deployment web replicas=2; Scaler h queueeach=1 load=queue:2; look
-    Scaler h load=queue:4; refuse update web 500; look
+    Scaler h load=queue:4; refuse_write update web 500; look
     Scaler h load=queue:2; look
   the status cannot be written: |
-    Deployment web replicas=2; Scaler h queueeach=1 load=queue:3; refuse status h 500; look
+    Deployment web replicas=2; Scaler h queueeach=1 load=queue:3; refuse_write status h 500; look
     look
     delete Scaler h; look
   the target has changed meanwhile: |
-    Deployment web replicas=2; Scaler h queueeach=1 load=queue:4; refuse update web 409; look
+    Deployment web replicas=2; Scaler h queueeach=1 load=queue:4; refuse_write update web 409; look
   two for the same pods: |
     Deployment web replicas=2; Scaler h{1..2} objecteach=web:1; look
-    web w1; wait 20
+    web w1; jump 20
   two for different pods: |
     Deployment web replicas=2; Deployment db replicas=1; web w1; Scaler h queueeach=1 load=queue:3;
     Scaler i target=Deployment:db objecteach=db:1; look
@@ -99,7 +99,7 @@ autoscaler:
   a shared load: |
     Deployment web replicas=3 load=cpu:301m; web w{1..3}; Pod other app=db cpu=1 uses=cpu:5; Scaler h percent=cpu:50 freely; look
     Pod w3 ready=False:-100; look
-    Pod w2 deleting; look
+    Pod w2 terminating; look
     Pod w1 ready=False:-100; look
     Pod w1 phase=Succeeded; look
   the tolerance: |

@@ -193,7 +193,7 @@ scheduler:
     try shunsteam=red:y
   spreading: |
     nodes; Node n4 cpu=3; Node n5 cpu=5 zone=c; Pod r{1..3} on=n# app=web; Pod r5 on=n5 app=web;
-    Pod s on=n3 app=web deleting; Pod x/t on=n3 app=web
+    Pod s on=n3 app=web terminating; Pod x/t on=n3 app=web
     try app=web spread=ZONE:1
     try spread=ZONE:1
     try app=web spread=ZONE:2 spread=HOST:1
@@ -346,28 +346,28 @@ scheduler:
     Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 away=web:HOST
     try app=web
   room is kept after a restart: |
-    Node n1 cpu=3; Pod r on=n1 cpu=2 deleting disrupted=PreemptionByScheduler ready=True:-5; Pod s on=n1 cpu=1m;
+    Node n1 cpu=3; Pod r on=n1 cpu=2 terminating disrupted=PreemptionByScheduler ready=True:-5; Pod s on=n1 cpu=1m;
     Pod a cpu=3 priority=5 nominated=n1
     Pod b cpu=500m
     delete Pod a
   a victim that leaves anyway: |
-    Node n1; Pod r on=n1 cpu=2 deleting
+    Node n1; Pod r on=n1 cpu=2 terminating
     Pod a cpu=2 priority=5
     delete Pod r
   who leaves for another reason is not waited for: |
-    Node n{1..2}; Pod r on=n1 cpu=2 priority=1 deleting disrupted=EvictionByEvictionAPI; Pod s on=n2 cpu=2
+    Node n{1..2}; Pod r on=n1 cpu=2 priority=1 terminating disrupted=EvictionByEvictionAPI; Pod s on=n2 cpu=2
     Pod a cpu=2 priority=5 nominated=n1
   a victim of somebody greater is not waited for: |
-    Node n{1..2}; Pod r on=n2 cpu=2 priority=5 deleting disrupted=PreemptionByScheduler; Pod s on=n1 cpu=2
+    Node n{1..2}; Pod r on=n2 cpu=2 priority=5 terminating disrupted=PreemptionByScheduler; Pod s on=n1 cpu=2
     Pod a cpu=2 priority=5 nominated=n2
   a victim that was only marked: |
     Node n1; Pod r on=n1 cpu=1 disrupted=PreemptionByScheduler; Pod s on=n1 cpu=1 disrupted=Other ready=True:-5
     Pod a cpu=2 priority=5 nominated=n1
   the nominated node has become too small: |
-    Node n1 cpu=1; Node n2; Pod r on=n1 memory=4Gi deleting disrupted=PreemptionByScheduler; Pod s on=n2 cpu=2
+    Node n1 cpu=1; Node n2; Pod r on=n1 memory=4Gi terminating disrupted=PreemptionByScheduler; Pod s on=n2 cpu=2
     Pod a cpu=2 memory=1 priority=5 nominated=n1
   the nominated node takes no pods: |
-    Node n1 has=pods:0; Node n2; Pod r on=n1 deleting disrupted=PreemptionByScheduler; Pod s on=n2 cpu=2
+    Node n1 has=pods:0; Node n2; Pod r on=n1 terminating disrupted=PreemptionByScheduler; Pod s on=n2 cpu=2
     Pod a cpu=2 priority=5 nominated=n1
   the nominated node is gone: |
     Node n2; Pod s on=n2 cpu=2

@@ -3,12 +3,12 @@ queues:
   one of each: |
     config backoff=60:60
     Node n1; Pod r on=n1; Pod a gated; Pod b cpu=3; Pod c by=other
-    hold bind d; Pod d
-    refuse bind e 500; Pod e
+    delay bind d; Pod d
+    refuse_write bind e 500; Pod e
     Pod e note=1; Node n2 cpu=1
     delete Pod b
   assumed after a refusal: |
-    Node n1 cpu=1; Pod a cpu=2; hold bind a
+    Node n1 cpu=1; Pod a cpu=2; delay bind a
     Node n1 cpu=2
   a wait for a volume: |
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
@@ -16,7 +16,7 @@ scheduler:
   the first node: |
     Pod a
   a preemptor is deleted unseen by its status: |
-    Node n1 cpu=3; Pod r on=n1 cpu=2; refuse status a 403; Pod a cpu=3 priority=5
+    Node n1 cpu=3; Pod r on=n1 cpu=2; refuse_write status a 403; Pod a cpu=3 priority=5
     delete Pod a; Pod b cpu=1
   a device is no longer named: |
     Node n1 has=a.io/x:1; Pod r on=n1 cpu=2; Pod a asks=a.io/x:1 cpu=1
@@ -29,22 +29,22 @@ scheduler:
     Node n1 zone=a; Node n2 zone=b cordoned=true; Service s selects=app:web; Pod r on=n1 app=web; Pod a app=web
     Node n2 zone=a
   the room of a deleted pod: |
-    Node n1; hold bind a; Pod a cpu=2
+    Node n1; delay bind a; Pod a cpu=2
     delete Pod a; Pod b cpu=2
   the namesake of an assumed pod waits: |
-    Node n1; Class late by=disks; Claim c class=late; hold bind a; Pod a cpu=1
+    Node n1; Class late by=disks; Claim c class=late; delay bind a; Pod a cpu=1
     delete Pod a; Pod a claim=c
     release
-    Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    Volume v1 of=c class=late; Claim c bound=v1; jump 2
   a victim cannot be marked for long: |
-    Node n1; Pod r on=n1 cpu=2; hold status r; refuse status r 403; refuse status r 403
+    Node n1; Pod r on=n1 cpu=2; delay status r; refuse_write status r 403; refuse_write status r 403
     Pod a cpu=2 priority=5
-    release; wait 4
+    release; jump 4
   an assumed pod is to be deleted: |
-    Node n1; hold bind a; Pod a cpu=2
-    Pod a deleting; Pod b cpu=2
+    Node n1; delay bind a; Pod a cpu=2
+    Pod a terminating; Pod b cpu=2
   a first backoff by default: |
-    Node n1; refuse bind a 500; hold bind a; Pod a
+    Node n1; refuse_write bind a 500; delay bind a; Pod a
     release; next 5
   a namesake in one event: |
     Node n1; Pod r on=n1 cpu=2; Pod a cpu=2
@@ -68,11 +68,11 @@ scheduler:
     Pod s on=n2 app=web
   a pod that waits is to be deleted: |
     Node n1; Pod a cpu=3
-    Pod a deleting
+    Pod a terminating
     Node n1 cpu=3
   a namesake of a pod that has failed twice: |
     config backoff=4:60
-    Node n1; refuse bind a 500; refuse bind a 500; Pod a
+    Node n1; refuse_write bind a 500; refuse_write bind a 500; Pod a
     delete Pod a; Pod a
     next 20
   the most important first: |
@@ -80,18 +80,18 @@ scheduler:
   the most important first after a wait: |
     Node n1 taint=t:NoSchedule; Pod a cpu=2
     Pod b cpu=2 priority=1
-    wait 4; Node n1 untainted
+    jump 4; Node n1 untainted
   who backs off comes last: |
     config backoff=10:10
     Node n1 taint=t:NoSchedule; Pod a
-    wait 12; Pod b priority=1
+    jump 12; Pod b priority=1
     Node n1 untainted
   gates: |
     Node n1; Pod a gated
     Pod a app=web
     Pod a ungated
   pods that want no node: |
-    Node n1; Pod a deleting; Pod b phase=Failed; Pod c by=other; Pod d on=n1
+    Node n1; Pod a terminating; Pod b phase=Failed; Pod c by=other; Pod d on=n1
   a taint goes: |
     Node n1 taint=t:NoSchedule; Pod a; Pod r on=n1
     Node n1 zone=a cpu=3
@@ -148,7 +148,7 @@ scheduler:
     Node n1 has=a.io/x:1
   a pod leaves: |
     Node n1; Pod r{1..2} on=n1 cpu=1; Pod a cpu=2; Service s
-    Pod r1 app=web deleting
+    Pod r1 app=web terminating
     Pod s on=n1; delete Service s
     delete Pod r1
     Pod r2 phase=Failed
@@ -220,14 +220,14 @@ scheduler:
     delete Pod r
   after five minutes: |
     Node n1; Pod a cpu=3
-    wait 290
-    wait 50
+    jump 290
+    jump 50
   another reason later: |
     Node n1 taint=t:NoSchedule; Pod a cpu=3 ready=False:-5
-    wait 3; Node n1 untainted
+    jump 3; Node n1 untainted
   bindings fail: |
-    Node n1; refuse bind a 500; refuse bind a 500; refuse bind a 409; refuse bind a 500; refuse bind a 500; refuse bind a 500;
-    hold bind a; Pod a
+    Node n1; refuse_write bind a 500; refuse_write bind a 500; refuse_write bind a 409; refuse_write bind a 500; refuse_write bind a 500; refuse_write bind a 500;
+    delay bind a; Pod a
     release; next 20
     next 20
     next 20
@@ -236,111 +236,111 @@ scheduler:
     next 20
   bindings fail with a backoff of their own: |
     config backoff=5:7
-    Node n1; refuse bind a 500; refuse bind a 500
+    Node n1; refuse_write bind a 500; refuse_write bind a 500
     Pod a
     Node n2 cpu=1
     next 20
     next 20
   a change does not end the backoff after an error: |
     config backoff=30:30
-    Node n1; refuse bind a 500; Pod a
+    Node n1; refuse_write bind a 500; Pod a
     Pod a app=web
   a namesake does not back off: |
     config backoff=30:30
-    Node n1; refuse bind a 500; Pod a
+    Node n1; refuse_write bind a 500; Pod a
     delete Pod a; Pod a
   an error after refusals: |
     config backoff=4:60
-    Node n1 taint=t:NoSchedule; refuse bind a 500; Pod a
+    Node n1 taint=t:NoSchedule; refuse_write bind a 500; Pod a
     Node n1 untainted
     next 20
   an assumed pod has its room: |
-    Node n1; hold bind a; Pod a cpu=2
+    Node n1; delay bind a; Pod a cpu=2
     Pod b cpu=1
     Pod a note=1
     release
   an assumed pod keeps others away: |
-    nodes; hold bind a; Pod a away=web:HOST
+    nodes; delay bind a; Pod a away=web:HOST
     try app=web
-    wait 40; try app=web
+    jump 40; try app=web
   the room of a failed binding is free: |
     config backoff=30:30
-    Node n1; hold bind a; refuse bind a 500; Pod a cpu=2
+    Node n1; delay bind a; refuse_write bind a 500; Pod a cpu=2
     Pod b cpu=1
     release
   an assumed pod is deleted: |
-    Node n1; hold bind a; Pod a cpu=2
+    Node n1; delay bind a; Pod a cpu=2
     delete Pod a
     release
     Pod b cpu=2
   an assumed pod is bound elsewhere: |
-    Node n{1..2} cpu=#; hold bind a; Pod a cpu=1
+    Node n{1..2} cpu=#; delay bind a; Pod a cpu=1
     Pod a on=n1
     Pod b cpu=2
     release
   an assumed pod is bound before its binding: |
-    Node n1; hold bind a; Pod a cpu=1
+    Node n1; delay bind a; Pod a cpu=1
     Pod a on=n1
     release
-    wait 4; Pod b cpu=1
+    jump 4; Pod b cpu=1
   an assumed pod has a namesake: |
-    Node n1; hold bind a; Pod a cpu=1
+    Node n1; delay bind a; Pod a cpu=1
     delete Pod a; Pod a cpu=1
     release
   the node of an assumed pod goes: |
-    Node n{1..2} cpu=#; hold bind a; Pod a cpu=1
+    Node n{1..2} cpu=#; delay bind a; Pod a cpu=1
     delete Node n2; Pod b cpu=1
   a binding is not seen: |
-    Node n1; hold bind a; Pod a cpu=1; Pod b cpu=2
-    lag Pod; release
+    Node n1; delay bind a; Pod a cpu=1; Pod b cpu=2
+    hold Pod; release
     Node n1 cpu=2500m
-    deliver Pod
+    release Pod
     Node n1 cpu=3
   a victim is slow to be deleted: |
-    Node n1; Pod r on=n1 cpu=2; hold delete r
+    Node n1; Pod r on=n1 cpu=2; delay delete r
     Pod a cpu=2 priority=5
     Node n2
     release; delete Pod r
   the first victim is slow: |
-    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; hold delete r1
+    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; delay delete r1
     Pod a cpu=2 priority=5
     Node n1 cpu=2100m
     release
     delete Pod r1
     delete Pod r2
   the last victim goes by itself: |
-    Node n1; Pod r on=n1 cpu=2; hold delete r
+    Node n1; Pod r on=n1 cpu=2; delay delete r
     Pod a cpu=2 priority=5
     delete Pod r
     release
   the last of two victims goes by itself: |
-    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; hold delete r2
+    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; delay delete r2
     Pod a cpu=2 priority=5
     delete Pod r1
     delete Pod r2
     release
   a victim is gone before it is marked: |
-    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; hold status r1
+    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; delay status r1
     Pod a cpu=2 priority=5
     delete Pod r1; release
   a victim changes while it is marked: |
-    Node n1; Pod r on=n1 cpu=2; hold status r
+    Node n1; Pod r on=n1 cpu=2; delay status r
     Pod a cpu=2 priority=5
     Pod r ready=True:+0; release
   a victim cannot be marked: |
-    Node n1; Pod r on=n1 cpu=2; hold status r; refuse status r 403
+    Node n1; Pod r on=n1 cpu=2; delay status r; refuse_write status r 403
     Pod a cpu=2 priority=5
-    release; wait 4
+    release; jump 4
   a victim cannot be deleted: |
-    Node n1; Pod r on=n1 cpu=2; hold delete r; refuse delete r 500
+    Node n1; Pod r on=n1 cpu=2; delay delete r; refuse_write delete r 500
     Pod a cpu=2 priority=5
-    release; wait 4
+    release; jump 4
   the first victim cannot be deleted: |
-    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; hold delete r1; refuse delete r1 500
+    Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; delay delete r1; refuse_write delete r1 500
     Pod a cpu=2 priority=5
-    release; wait 4
+    release; jump 4
   the namesake of a preemptor: |
-    Node n1; Pod r on=n1 cpu=2; hold delete r
+    Node n1; Pod r on=n1 cpu=2; delay delete r
     Pod a cpu=2 priority=5
     delete Pod a; Pod a
     release
@@ -358,7 +358,7 @@ scheduler:
     Pod b cpu=1
     Pod a tolerates=t
   a preemptor takes its room: |
-    Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=2 priority=5; hold bind a
+    Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=2 priority=5; delay bind a
     delete Pod r
     Pod b cpu=1
     Pod c cpu=1
@@ -374,22 +374,22 @@ scheduler:
   a preemptor gives up: |
     Node n1 cpu=3 zone=a; Pod r on=n1 cpu=2; Pod s on=n1 priority=9; Pod a cpu=3 priority=5 selects=ZONE:a
     Pod b cpu=1
-    wait 4; Node n1 zone=b; delete Pod s
+    jump 4; Node n1 zone=b; delete Pod s
   a nomination is wiped: |
     Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5
     Pod a nominated=null
     Pod b cpu=1
   a nomination is not seen: |
     Node n1 cpu=3 taint=t:NoSchedule; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5; Pod b cpu=1
-    wait 4; lag Pod; Node n1 untainted
+    jump 4; hold Pod; Node n1 untainted
   a nomination cannot be told: |
-    Node n1 cpu=3; Pod r on=n1 cpu=2; refuse status a 403; Pod a cpu=3 priority=5
+    Node n1 cpu=3; Pod r on=n1 cpu=2; refuse_write status a 403; Pod a cpu=3 priority=5
     Pod a ready=False:+0
     Pod b cpu=1
   a nomination is taken back unseen: |
     Node n1 cpu=3 zone=a; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 selects=ZONE:a
     Pod b cpu=1
-    wait 4; lag Pod; Node n1 zone=b cpu=3100m
+    jump 4; hold Pod; Node n1 zone=b cpu=3100m
   a pod is gone before it is told: |
-    Node n1; hold status a; Pod a cpu=3
+    Node n1; delay status a; Pod a cpu=3
     delete Pod a; release

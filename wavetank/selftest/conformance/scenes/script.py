@@ -2,18 +2,19 @@
 
 A scene consists of lines, and a line of moves separated by ``;``. ``Pod a cpu=1 on=n1`` creates or
 changes an object, using the macros in ``words.yaml``. ``n{1..3}`` repeats a move for each number,
-which its arguments can use as ``#``. The other moves are those of ``Store.move``, and ``wait`` and
-``next``.
+which its arguments can use as ``#``.
 
 The objects of the first line exist before the program starts. Further moves:
 
 - ``delete Pod a`` removes an object. ``replace Pod a`` merges its deletion and the next creation of
   that name into one event.
-- ``refuse VERB NAME CODE``: the next such request fails. VERB is ``get``, ``list``, ``update``,
-  ``status``, ``bind`` or ``delete``.
-- ``hold VERB NAME``, ``release``: such requests wait, then all continue.
-- ``lag KIND``, ``deliver KIND``: events of that kind are withheld, then delivered.
-- ``wait N``: N seconds pass. ``next N``: at most N seconds pass, until the program acts.
+- ``refuse_write VERB NAME CODE``: the next such request fails. VERB is ``get``, ``list``,
+  ``update``, ``status``, ``bind`` or ``delete``.
+- ``delay VERB NAME``, ``release``: such requests wait, then all continue.
+- ``hold KIND``, ``release KIND``: events of that kind are withheld, then delivered.
+- ``jump N``: N seconds pass. ``next N``: at most N seconds pass, until the program acts.
+
+A recording has its lines and moves in the synonyms of ``core/support/script_words.py``.
 
 The model may omit a read, or a write that changes nothing. An autoscaler's scene starts at its
 first sync, which the real controller runs 15 s later than the model.
@@ -30,7 +31,13 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.script_words import (
+    Notation,
+    stored_command,
+    stored_word,
+    unknown_command_hint,
+)
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.scenes.store import merge_patch
@@ -49,20 +56,39 @@ def bundled_scenes() -> Iterator[dict[str, Any]]:
     for file in ("placing", "queueing", "volumes", "autoscaling"):
         for role, scenes in _load_yaml(file).items():
             for name, text in scenes.items():
-                lines, config = text.replace(";\n", "; ").splitlines(), {}
-                if lines[0].startswith("config "):
-                    config = _expand_macros("config", "", lines.pop(0).split()[1:])
-                existing: set[tuple[str, str]] = set()
-                parsed = [
-                    {"said": line, "moves": list(_parse_steps(line, existing))} for line in lines
-                ]
-                yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": parsed}
+                scene = {"name": f"{role}: {name}", "role": role}
+                yield scene | parse_scene(text, f"{file}.yaml: {scene['name']}")
+
+
+def parse_scene(text: str, where: str) -> dict[str, Any]:
+    """Return a scene's ``config`` and ``lines``. Raises :class:`BadInput` for an invalid move."""
+    lines, config = text.replace(";\n", "; ").splitlines(), {}
+    if lines[0].startswith("config "):
+        config = _expand_macros("config", "", lines.pop(0).split()[1:])
+    existing: set[tuple[str, str]] = set()
+    parsed = []
+    for number, line in enumerate(lines, 1):
+        stored = ";".join(map(_move_in_stored_words, line.split(";")))
+        moves = list(_parse_steps(line, existing))
+        for word in (move[0] for move in moves if not _is_valid_step(move)):
+            hint = unknown_command_hint(Notation.SCENE, word, ("next", "replace"))
+            raise BadInput(f"{where}, line {number}: invalid move in {short_repr(line)}{hint}")
+        parsed.append({"said": stored, "moves": moves})
+    return {"config": config, "lines": parsed}
+
+
+def _move_in_stored_words(move: str) -> str:
+    return re.sub(
+        r"(?<= )\S+",
+        lambda word: stored_word(Notation.SCENE, word[0], is_command=False),
+        stored_command(Notation.SCENE, move),
+    )
 
 
 def _parse_steps(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
     known = _load_yaml("words")
     for move in line.split(";"):
-        first, *words = move.split()
+        first, *words = _move_in_stored_words(move).split()
         if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
             for number in range(int(numbers[1]), int(numbers[2]) + 1):
                 yield from _parse_steps(

@@ -59,7 +59,7 @@ class SceneStore:
         self._replaced: set[tuple[str, str]] = set()
 
     def move(self, move: list[Any]) -> None:
-        """Apply a move of the script.
+        """Apply a move, as a recording stores it.
 
         After ``replace``, the next object of that name replaces the current one in a single event,
         as after a relist.

@@ -2,7 +2,7 @@
 # See script.py and words.yaml.
 scheduler:
   claims that are of no use: |
-    Node n{1..2} cpu=#; Class now immediate; Claim going deleting; Claim open class=now; Claim plain;
+    Node n{1..2} cpu=#; Class now immediate; Claim going terminating; Claim open class=now; Claim plain;
     Class late by=disks; Claim named class=late wants=v1
     try claim=none
     try claim=going
@@ -83,14 +83,14 @@ scheduler:
     nodes; Class late by=disks within=a; Claim c class=late; Claim d bound=v2; Volume v2 of=d
     Pod a claim=c claim=d cpu=3
     Pod b cpu=2 selects=HOST:n2
-    Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    Volume v1 of=c class=late; Claim c bound=v1; jump 2
   a volume can be made nowhere: |
     nodes; Class late by=disks within=c; Class any by=disks; Claim c class=late; Claim d class=any
     try claim=c claim=d
   a node was selected before: |
     nodes; Class late by=disks; Claim c class=late selected=n1
     Pod a claim=c
-    Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    Volume v1 of=c class=late; Claim c bound=v1; jump 2
   no volume is made in time: |
     config timeout=6 backoff=30:30
     Node n1; Class late by=disks; Claim c class=late
@@ -104,38 +104,38 @@ scheduler:
     next 620
   a claim cannot be written: |
     config backoff=4:4
-    Node n1; Class late by=disks; Claim c class=late; refuse update c 500
+    Node n1; Class late by=disks; Claim c class=late; refuse_write update c 500
     Pod a claim=c
     next 20
   a claim goes while its pod waits: |
     config backoff=30:30
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
-    delete Claim c; wait 2
+    delete Claim c; jump 2
   the provisioner gives a claim back: |
     config backoff=30:30
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
-    Claim c selected=null; wait 2
+    Claim c selected=null; jump 2
   a pod goes while it waits: |
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c cpu=2
     Pod b cpu=2
-    delete Pod a; wait 2
+    delete Pod a; jump 2
   a pod goes while its claim is written: |
-    Node n1; Class late by=disks; Claim c class=late; hold update c; Pod a claim=c cpu=2
-    delete Pod a; release; wait 2
+    Node n1; Class late by=disks; Claim c class=late; delay update c; Pod a claim=c cpu=2
+    delete Pod a; release; jump 2
     Pod b cpu=2
   a slow binding after the wait: |
-    Node n1; Class late by=disks; Claim c class=late; hold bind a; Pod a claim=c
-    Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    Node n1; Class late by=disks; Claim c class=late; delay bind a; Pod a claim=c
+    Volume v1 of=c class=late; Claim c bound=v1; jump 2
     Node n1 zone=a
     release
   the smallest volume that is there: |
     nodes; Class late; Claim c class=late size=2; Volume v1 class=late size=5 within=ZONE:a;
     Volume v2 class=late size=2 within=HOST:n2; Volume v3 class=late; Volume v4 class=late size=2 of=other
     Pod a claim=c
-    Claim c bound=v2; wait 2
+    Claim c bound=v2; jump 2
   volumes that are of no use: |
     Node n1; Class late; Claim c class=late mode=RWO selects=db; Volume v{1..6} class=late mode=RWO app=db;
-    Volume v1 deleting; Volume v2 block; Volume v3 app=web; Volume v4 kept=other; Volume v5 mode=ROX; Volume v6 class=other
+    Volume v1 terminating; Volume v2 block; Volume v3 app=web; Volume v4 kept=other; Volume v5 mode=ROX; Volume v6 class=other
     Pod a claim=c
     Volume v4 free
   a volume that is not available yet: |
@@ -146,23 +146,23 @@ scheduler:
     try claim=c
   a volume comes late: |
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
-    wait 5; Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    jump 5; Volume v1 of=c class=late; Claim c bound=v1; jump 2
   a volume comes in the last second: |
     config timeout=1 backoff=30:30
     Node n1; Class late by=disks; Claim c class=late
     Pod a claim=c
-    wait 3
+    jump 3
   a volume that a scheduler has given before: |
     nodes; Class late; Claim c class=late; Volume v1 class=late size=2 of=c within=HOST:n1; Volume v2 class=late
     Pod a claim=c
   a selected node is not seen yet: |
     Node n1; Class late by=disks; Claim c class=late
-    lag Claim; Pod a claim=c; wait 2
-    deliver Claim; Volume v1 of=c class=late; Claim c bound=v1; wait 2
+    hold Claim; Pod a claim=c; jump 2
+    release Claim; Volume v1 of=c class=late; Claim c bound=v1; jump 2
   a volume is given back: |
     config backoff=30:30
     Node n1; Class late; Claim c class=late; Volume v1 class=late; Pod a claim=c
-    Volume v1 free; wait 2
+    Volume v1 free; jump 2
   a limit rises: |
     Node n1; CSINode n1 limit=disks:0; Volume v1 csi=disks; Claim c bound=v1; Pod a claim=c
     Node n1 cpu=3; Service s
@@ -181,10 +181,10 @@ scheduler:
     nodes; Class late; Claim c class=late; Volume v1 class=late size=2 kept=c within=HOST:n1; Volume v2 class=late
     Pod a claim=c
   a volume that is assumed: |
-    Node n1; Class late; Claim c{1..2} class=late; Volume v1 class=late; hold update v1; Pod a claim=c1
+    Node n1; Class late; Claim c{1..2} class=late; Volume v1 class=late; delay update v1; Pod a claim=c1
     Pod b claim=c2
   a volume beside one that is assumed: |
-    Node n1; Class late; Claim c{1..2} class=late; Volume v{1..2} class=late size=#; hold update v1; Pod a claim=c1
+    Node n1; Class late; Claim c{1..2} class=late; Volume v{1..2} class=late size=#; delay update v1; Pod a claim=c1
     Pod b claim=c2
   a neighbour has claims that are of no use: |
     Node n1; Class late; Claim c class=late; Claim big class=late size=9; Claim plain; Claim had class=late bound=v2;
@@ -204,15 +204,15 @@ binder:
     Volume v1 mode=RWO,RWX; Volume v2 mode=RWO size=2
     Claim c mode=RWO
   volumes that are of no use: |
-    Volume v{1..5} mode=RWO app=db; Volume v1 deleting finalizer=x; Volume v2 block; Volume v3 app=web;
+    Volume v{1..5} mode=RWO app=db; Volume v1 terminating finalizer=x; Volume v2 block; Volume v3 app=web;
     Volume v4 kept=other; Volume v5 class=other
     Claim c mode=RWO selects=db
   a volume comes: |
     Claim c mode=RWO
-    Volume v1 mode=RWO phase=Pending; wait 5
+    Volume v1 mode=RWO phase=Pending; jump 5
   a class without a provisioner: |
     Class now immediate; Claim c mode=RWO class=now
-    Volume v1 mode=RWO class=now within=ZONE:a; wait 5
+    Volume v1 mode=RWO class=now within=ZONE:a; jump 5
   a claim names its volume: |
     Class late by=disks; Volume v{1..2} mode=RWO size=# class=late
     Claim c mode=RWO wants=v2 class=late
@@ -223,121 +223,121 @@ binder:
     Class late; Volume v1 mode=RWO class=late; Volume v2 mode=RWO kept=c class=other
     Claim c mode=RWO class=late
   a volume names its claim in vain: |
-    Volume v1 mode=RWO kept=c; Volume v2 mode=RWO size=2 kept=c deleting finalizer=x; Volume v3 mode=RWO size=3
+    Volume v1 mode=RWO kept=c; Volume v2 mode=RWO size=2 kept=c terminating finalizer=x; Volume v3 mode=RWO size=3
     Claim c mode=RWO size=2
   a scheduler has chosen the volume: |
     Class late; Volume v{1..2} mode=RWO class=late size=#; Claim c mode=RWO class=late
     Pod a claim=c; Pod b on=n1; Node n1
-    Volume v2 of=c phase=Available; wait 3
+    Volume v2 of=c phase=Available; jump 3
   a provisioner has made the volume: |
     Class late by=disks; Claim c mode=RWO class=late
-    Volume v1 mode=RWO class=late of=c phase=Pending; wait 3
+    Volume v1 mode=RWO class=late of=c phase=Pending; jump 3
   a claim goes: |
     Volume v1 mode=RWO; Claim c mode=RWO
     delete Claim c
     Claim c mode=RWO
-    Volume v1 free; wait 5
+    Volume v1 free; jump 5
   a claim has a namesake: |
     Volume v1 mode=RWO; Claim c mode=RWO
-    replace Claim c; Claim c mode=RWO; wait 5
+    replace Claim c; Claim c mode=RWO; jump 5
   a claim goes after its volume was deleted: |
     Volume v1 mode=RWO finalizer=x; Claim c mode=RWO
-    Volume v1 deleting
+    Volume v1 terminating
     delete Claim c
   a claim that is not seen yet: |
     Volume v1 mode=RWO
-    lag Claim; Claim c mode=RWO; Volume v1 of=c
-    deliver Claim
+    hold Claim; Claim c mode=RWO; Volume v1 of=c
+    release Claim
   a claim that is seen is not read: |
-    Volume v1 mode=RWO; refuse get c 500; Claim c mode=RWO
+    Volume v1 mode=RWO; refuse_write get c 500; Claim c mode=RWO
     Volume v1 note=1
   a claim cannot be read: |
     Volume v1 mode=RWO
-    lag Claim; Claim c mode=RWO; refuse get c 500; Volume v1 of=c; wait 5
+    hold Claim; Claim c mode=RWO; refuse_write get c 500; Volume v1 of=c; jump 5
   a claim that is being deleted: |
     Volume v1 mode=RWO
-    Claim c mode=RWO deleting finalizer=x
+    Claim c mode=RWO terminating finalizer=x
   an open claim goes: |
     Claim c mode=RWO; Volume v1 mode=ROX
     delete Claim c; delete Volume v1
   a volume goes: |
     Volume v1 mode=RWO; Claim c mode=RWO
-    delete Volume v1; wait 3
+    delete Volume v1; jump 3
   a volume cannot be taken: |
-    Volume v1 mode=RWO; refuse update v1 500
-    Claim c mode=RWO; wait 5
+    Volume v1 mode=RWO; refuse_write update v1 500
+    Claim c mode=RWO; jump 5
   a claim cannot be written: |
-    Volume v1 mode=RWO; refuse update c 500; refuse update c 500; refuse update c 500
-    Claim c mode=RWO; wait 9
+    Volume v1 mode=RWO; refuse_write update c 500; refuse_write update c 500; refuse_write update c 500
+    Claim c mode=RWO; jump 9
   the phase of a claim cannot be written: |
-    Volume v1 mode=RWO; refuse status c 500; refuse status c 500; refuse status c 500
-    Claim c mode=RWO; wait 9
+    Volume v1 mode=RWO; refuse_write status c 500; refuse_write status c 500; refuse_write status c 500
+    Claim c mode=RWO; jump 9
   the phase of a volume cannot be written: |
-    refuse status v1 500; refuse status v2 500
-    Volume v1 mode=RWO phase=Pending; wait 5
-    Volume v2 mode=RWO of=gone; wait 5
+    refuse_write status v1 500; refuse_write status v2 500
+    Volume v1 mode=RWO phase=Pending; jump 5
+    Volume v2 mode=RWO of=gone; jump 5
 attacher:
   a volume follows its pod: |
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; Pod a claim=c
-    Pod a on=n1; wait 1
-    Node n1 uses=v1; Pod b on=n2 claim=c; wait 1
-    delete Pod a; wait 1
-    Node n1 uses; wait 2
-    Pod b phase=Succeeded; wait 1
+    Pod a on=n1; jump 1
+    Node n1 uses=v1; Pod b on=n2 claim=c; jump 1
+    delete Pod a; jump 1
+    Node n1 uses; jump 2
+    Pod b phase=Succeeded; jump 1
   a volume for many: |
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO,RWX of=c; Claim c bound=v1
-    Pod a on=n1 claim=c; wait 1
-    Pod b on=n2 claim=c; wait 1
+    Pod a on=n1 claim=c; jump 1
+    Pod b on=n2 claim=c; jump 1
   two want it at once: |
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; Pod a{1..2} on=n# claim=c
   nothing to attach: |
     Node n1 managed ready=True; Volume v{1..2} fibre mode=RWO of=c#; Claim c1 wants=v1; Claim c2 bound=v2
-    Pod a on=n1 claim=c1 claim=none; Pod b on=n9 claim=c2; wait 1
+    Pod a on=n1 claim=c1 claim=none; Pod b on=n9 claim=c2; jump 1
   the status cannot be written: |
-    Node n1 managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; refuse status n1 500; refuse status n1 500
-    Pod a on=n1 claim=c; wait 2
+    Node n1 managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; refuse_write status n1 500; refuse_write status n1 500
+    Pod a on=n1 claim=c; jump 2
   a volume cannot be taken away: |
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; Pod a on=n1 claim=c
-    Pod b on=n2 claim=c; hold status n1; delete Pod a; wait 1
-    refuse status n1 500; release; wait 3
+    Pod b on=n2 claim=c; delay status n1; delete Pod a; jump 1
+    refuse_write status n1 500; release; jump 3
   six minutes for a node that is not ready: |
     Node n1 managed ready=Unknown; Node n2 managed ready=True; Volume v{1..3} fibre mode=RWO of=c#; Claim c{1..3} bound=v#;
     Pod a{1..2} on=n1 claim=c#; Pod b on=n2 claim=c3
-    Node n1 uses=v1,v2; Node n2 uses=v3; delete Pod b; delete Pod a1; wait 20
-    delete Pod a2; wait 335
-    wait 10
-    wait 14
-    wait 1
-    Node n2 ready=False; wait 1
+    Node n1 uses=v1,v2; Node n2 uses=v3; delete Pod b; delete Pod a1; jump 20
+    delete Pod a2; jump 335
+    jump 10
+    jump 14
+    jump 1
+    Node n2 ready=False; jump 1
 claim protection:
   a claim in use: |
     Claim c; Pod a on=n1 claim=c; Pod b claim=c; Pod other on=n1 claim=d; Pod x/far on=n1 claim=c cpu=1
-    Claim c deleting
+    Claim c terminating
     Pod a phase=Succeeded
     delete Pod a
   other finalizers stay: |
     Claim c finalizer=x
-    Claim c deleting
+    Claim c terminating
     Claim c note=1
   pods cannot be listed: |
     Claim c
-    refuse list Pod 500; Claim c deleting; wait 1
+    refuse_write list Pod 500; Claim c terminating; jump 1
   its own write is not seen yet: |
     Claim c; Pod a on=n1 claim=c
-    Claim c deleting; lag Claim; hold update c; delete Pod a
-    refuse list Pod 500; release; wait 1
+    Claim c terminating; hold Claim; delay update c; delete Pod a
+    refuse_write list Pod 500; release; jump 1
   a write fails: |
-    refuse update c 500
-    Claim c; wait 1
+    refuse_write update c 500
+    Claim c; jump 1
   a claim is gone already: |
     Claim c; Pod a on=n1 claim=c
-    Claim c deleting; lag Claim; delete Claim c; delete Pod a; deliver Claim
+    Claim c terminating; hold Claim; delete Claim c; delete Pod a; release Claim
   a pod that is not seen yet: |
     Claim c
-    lag Pod; Pod a on=n1 claim=c; Claim c deleting
-    deliver Pod; delete Pod a
+    hold Pod; Pod a on=n1 claim=c; Claim c terminating
+    release Pod; delete Pod a
 volume protection:
   a volume in use: |
     Volume v1 of=c
-    Volume v1 deleting
+    Volume v1 terminating
     Volume v1 phase=Released

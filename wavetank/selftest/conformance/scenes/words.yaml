@@ -24,7 +24,7 @@ any:
   app: "metadata.labels.app: $1"
   zone: "metadata.labels: {ZONE: $1}"
   note: "metadata.annotations.note: '$1'"
-  deleting: "metadata.deletionTimestamp: T+0"
+  deleting: "metadata.deletionTimestamp: T+0"  # the stored word for `terminating`
   finalizer: "metadata.finalizers: [$1]"
   phase: "status.phase: $1"
   load: "metadata.annotations: {load.wavetank.dev/$1: '$2'}"

@@ -3,20 +3,20 @@ body: "$1metadata.labels.app=web $1spec={nodeName: n, terminationGracePeriodSeco
 workload: spec.selector.matchLabels.app=web body(spec.template.)
 slow: spec.template.spec.terminationGracePeriodSeconds=300
 of: "spec.template.spec.containers=[{name: c, image: web:$1}]"
-pod: POST Pod $1 body
+pod: create Pod $1 body
 owner: "metadata.ownerReferences=[{apiVersion: $1, kind: $2, name: $3, uid: uid of $2 $3, controller: $4}]"
 kept: metadata.finalizers=[example.com/kept]
-up: 'PATCH Pod/status $1 status={phase: Running, conditions: [{type: Ready, status: "True", lastTransitionTime: NOW$2}]}'
-down: 'PATCH Pod/status $1 status={phase: Running, conditions: [{type: Ready, status: "False", lastTransitionTime: NOW$2}]}'
-phase: PATCH Pod/status $1 status.phase=$2
+up: 'patch Pod/status $1 status={phase: Running, conditions: [{type: Ready, status: "True", lastTransitionTime: NOW$2}]}'
+down: 'patch Pod/status $1 status={phase: Running, conditions: [{type: Ready, status: "False", lastTransitionTime: NOW$2}]}'
+phase: patch Pod/status $1 status.phase=$2
 restarts: "status.containerStatuses=[{name: c, restartCount: $1}]"
-once: HOLD Pod; $1; FREE Pod
+once: hold Pod; $1; release Pod
 well: up(all unready staying live)
-kill: DELETE Pod $1 gracePeriodSeconds=0
-leave: DELETE Pod $1 gracePeriodSeconds=300
-relabel: PATCH Pod $1 metadata.labels.app=$2
-disown: PATCH Pod $1 metadata.ownerReferences=null
+kill: delete Pod $1 gracePeriodSeconds=0
+leave: delete Pod $1 gracePeriodSeconds=300
+relabel: patch Pod $1 metadata.labels.app=$2
+disown: patch Pod $1 metadata.ownerReferences=null
 note: metadata.annotations.note=rROUND$1
-fails: REFUSE $1 $2 times=1
+fails: refuse_write $1 $2 times=1
 minute: "| | | | | |"
 gives-up: minute minute minute minute minute touch(a); touch(b); touch(c); touch(d); touch(e); touch(f); touch(g); touch(h); touch(i); touch(j)

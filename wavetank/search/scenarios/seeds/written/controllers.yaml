@@ -50,7 +50,7 @@ endpoint_events:
     plain: {patch: Service a, to: trafficDistribution=null}
     label: {patch: Service a, to: metadata.labels.team=a}
     erase: [{delete: EndpointSlice a-*}, {delete: Endpoints a}]
-    tamper: [{patch: EndpointSlice a-*, body: {endpoints: []}}, {patch: Endpoints a, body: {subsets: null}}]
+    tamper: [{patch: EndpointSlice a-*, with: {endpoints: []}}, {patch: Endpoints a, with: {subsets: null}}]
     replace: [{delete: Pod p, grace: 0}, pod name=p app=b]
     readdress: {patch: Pod p, to: ip=10.9.0.2}
     retire: {delete: Service b}
@@ -176,7 +176,7 @@ node_lifecycle:
     replace: [{delete: Pod p, grace: 0}, pod name=p at tolerates=30]
     extend: {patch: Pod p, to: tolerates}
     remove: {delete: Node *}
-    beat: {patch: Lease kube-node-lease/n1, body: {spec: {renewTime: "2026-03-08T07:01:30.000000Z"}}}
+    beat: {patch: Lease kube-node-lease/n1, with: {spec: {renewTime: "2026-03-08T07:01:30.000000Z"}}}
   script: settle; wait 1; edit heal; settle; hold */Lease; edit beat; jump 60; release; settle; stop
   branches:
     - "0: hold api-1; fail_once refuse_write; timer 1; stop"

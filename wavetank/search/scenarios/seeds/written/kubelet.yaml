@@ -34,9 +34,9 @@
     delete: {delete: Pod *}
     shorter: {delete: Pod *, grace: 3}
     force: {delete: Pod *, grace: 0}
-    deadline: {patch: Pod *, body: {spec: {activeDeadlineSeconds: 5}}}
-    image: {patch: Pod *, type: strategic, body: {spec: {containers: [{name: app, image: stubborn}]}}}
-    condition: {patch: Pod *, type: strategic, subresource: status, body: {status: {conditions: [{type: example.com/gate, status: "True"}, {type: DisruptionTarget, status: "True", reason: EvictionByEvictionAPI}]}}}
+    deadline: {patch: Pod *, with: {spec: {activeDeadlineSeconds: 5}}}
+    image: {patch: Pod *, type: strategic, with: {spec: {containers: [{name: app, image: stubborn}]}}}
+    condition: {patch: Pod *, type: strategic, subresource: status, with: {status: {conditions: [{type: example.com/gate, status: "True"}, {type: DisruptionTarget, status: "True", reason: EvictionByEvictionAPI}]}}}
   - &phases
     nodes: [n1]
     settings: *settings
@@ -168,9 +168,9 @@ admission:
     <<: *edits
     newcomer: {Pod a: [*plain, {app: {resources: *one}}]}
     too large: {Pod a: [*plain, {app: {resources: {requests: {cpu: "2"}}}}]}
-    relabel: {patch: Node n1, body: {metadata: {labels: {disk: hdd}}}}
-    restore: {patch: Node n1, body: {metadata: {labels: {disk: ssd}}}}
-    unready: {patch: Node n1, subresource: status, body: {status: {conditions: [{type: Ready, status: Unknown}, {type: NetworkUnavailable, status: "False"}]}}}
+    relabel: {patch: Node n1, with: {metadata: {labels: {disk: hdd}}}}
+    restore: {patch: Node n1, with: {metadata: {labels: {disk: ssd}}}}
+    unready: {patch: Node n1, subresource: status, with: {status: {conditions: [{type: Ready, status: Unknown}, {type: NetworkUnavailable, status: "False"}]}}}
     no node: [{delete: Node n1}, {delete: Lease kube-node-lease/n1}]
     selecting: {Pod a: [*plain, {nodeSelector: {disk: hdd}}]}
   script: hold cordon*; edit condition; settle; wait 1; stop
@@ -196,13 +196,13 @@ resizes:
     - Pod b: [*plain, {app: {image: fails, resources: {<<: *one, limits: {memory: 1Gi}}}}]
     - Pod c: [*plain, {resources: *half, app: {image: missing}}]
   edits:
-    sidecar: &resize {patch: Pod a, subresource: resize, type: strategic, body: {spec: {initContainers: [{name: proxy, resources: *one}]}}}
-    deferred: {<<: *resize, body: {spec: {containers: [{name: app, resources: {requests: {cpu: "2"}}}]}}}
-    infeasible: {<<: *resize, body: {spec: {containers: [{name: app, resources: {requests: {cpu: "1", memory: 9Gi}}}]}}}
-    withdrawn: {<<: *resize, body: {spec: {containers: [{name: app, resources: *half}]}}}
-    limit: {<<: *resize, patch: Pod b, body: {spec: {containers: [{name: app, resources: {limits: {memory: 2Gi}}}]}}}
-    smaller: {<<: *resize, patch: Pod b, body: {spec: {containers: [{name: app, resources: {requests: {cpu: 100m}}}]}}}
-    level: {<<: *resize, patch: Pod c, body: {spec: {resources: *one}}}
+    sidecar: &resize {patch: Pod a, subresource: resize, type: strategic, with: {spec: {initContainers: [{name: proxy, resources: *one}]}}}
+    deferred: {<<: *resize, with: {spec: {containers: [{name: app, resources: {requests: {cpu: "2"}}}]}}}
+    infeasible: {<<: *resize, with: {spec: {containers: [{name: app, resources: {requests: {cpu: "1", memory: 9Gi}}}]}}}
+    withdrawn: {<<: *resize, with: {spec: {containers: [{name: app, resources: *half}]}}}
+    limit: {<<: *resize, patch: Pod b, with: {spec: {containers: [{name: app, resources: {limits: {memory: 2Gi}}}]}}}
+    smaller: {<<: *resize, patch: Pod b, with: {spec: {containers: [{name: app, resources: {requests: {cpu: 100m}}}]}}}
+    level: {<<: *resize, patch: Pod c, with: {spec: {resources: *one}}}
     pending: {Pod d: [{app: {resources: *half}}]}
     large: {Pod d: [{app: {resources: *one}}]}
     bound: {Pod d: [*plain, {app: {resources: *half}}]}

@@ -78,11 +78,11 @@
     - Pod device: [*device]
   - &holder-edits
     gone: {delete: Pod a, grace: 0}
-    failed: {patch: Pod a, subresource: status, body: {status: {phase: Failed}}}
-    relabelled: {patch: Pod a, body: {metadata: {labels: null}}}
+    failed: {patch: Pod a, subresource: status, with: {status: {phase: Failed}}}
+    relabelled: {patch: Pod a, with: {metadata: {labels: null}}}
     replaced: [{delete: Pod a, grace: 0}, {Pod a: [*n1]}]
-    shrunk: {patch: Pod a, subresource: resize, type: strategic, body: {spec: {containers: [{name: app, resources: *r-half}]}}}
-  - &untainted {patch: Node n*, body: {spec: {taints: null}}}
+    shrunk: {patch: Pod a, subresource: resize, type: strategic, with: {spec: {containers: [{name: app, resources: *r-half}]}}}
+  - &untainted {patch: Node n*, with: {spec: {taints: null}}}
   - &relisted "break_watch scheduler/Pod; edit gone; settle; stop"
   - &replaced "break_watch scheduler/Pod; edit replaced; settle; stop"
 
@@ -100,16 +100,16 @@ blocked by a bound pod:
   edits:
     <<: *holder-edits
     untainted: *untainted
-    befriended: {patch: Pod a, body: {metadata: *db}}
+    befriended: {patch: Pod a, with: {metadata: *db}}
     friend: {Pod friend: [*db, *n1]}
     pending friend: {Pod friend: [*db]}
-    own labels: [{patch: Pod s*, body: {metadata: {labels: {app: x}}}}, {patch: Pod near, body: {metadata: *db}}]
-    own size: {patch: Pod cpu, subresource: resize, type: strategic, body: {spec: {containers: [{name: app, resources: {requests: {cpu: "0", memory: 1Mi}}}]}}}
-    irrelevant: [{patch: Node n1, body: {metadata: {annotations: {a: b}}}}, {delete: Pod named}, {patch: Pod a, subresource: status, body: {status: {message: m}}}]
-    ssd: {patch: Node n1, body: {metadata: *ssd}}
-    no zone: {patch: Node n1, body: {metadata: {labels: {*zone : null}}}}
-    more cpu: {patch: Node n1, subresource: status, body: {status: {allocatable: {cpu: "3"}}}}
-    a gpu: {patch: Node n1, subresource: status, body: {status: {allocatable: {example.com/gpu: "1"}}}}
+    own labels: [{patch: Pod s*, with: {metadata: {labels: {app: x}}}}, {patch: Pod near, with: {metadata: *db}}]
+    own size: {patch: Pod cpu, subresource: resize, type: strategic, with: {spec: {containers: [{name: app, resources: {requests: {cpu: "0", memory: 1Mi}}}]}}}
+    irrelevant: [{patch: Node n1, with: {metadata: {annotations: {a: b}}}}, {delete: Pod named}, {patch: Pod a, subresource: status, with: {status: {message: m}}}]
+    ssd: {patch: Node n1, with: {metadata: *ssd}}
+    no zone: {patch: Node n1, with: {metadata: {labels: {*zone : null}}}}
+    more cpu: {patch: Node n1, subresource: status, with: {status: {allocatable: {cpu: "3"}}}}
+    a gpu: {patch: Node n1, subresource: status, with: {status: {allocatable: {example.com/gpu: "1"}}}}
     higher limit: {CSINode n1: [{drivers: [{<<: *ebs-limit, allocatable: {count: 2}}]}]}
     no limit: {delete: CSINode n1}
     new slice: {ResourceSlice c: [*slice, *n1, {pool: {name: c}}]}
@@ -160,9 +160,9 @@ blocked by a nominated pod:
   objects: [*polite-class, Pod a: [*holder, {priorityClassName: polite, nodeSelector: {disk: ssd}}], *blocked]
   edits:
     <<: *holder-edits
-    nominated: {patch: Pod a, subresource: status, body: {status: {nominatedNodeName: n1}}}
-    moved: {patch: Pod a, subresource: status, body: {status: {nominatedNodeName: n9}}}
-    cleared: {patch: Pod a, subresource: status, body: {status: {nominatedNodeName: null}}}
+    nominated: {patch: Pod a, subresource: status, with: {status: {nominatedNodeName: n1}}}
+    moved: {patch: Pod a, subresource: status, with: {status: {nominatedNodeName: n9}}}
+    cleared: {patch: Pod a, subresource: status, with: {status: {nominatedNodeName: null}}}
   script: hold kubelet-n1; hold *-controller; edit nominated; settle; stop
   branches:
     - edit gone; settle; stop
@@ -188,12 +188,12 @@ blocked by the node:
   edits:
     <<: *holder-edits
     untainted: *untainted
-    softened: {patch: Node n1, body: {spec: {taints: [{key: team, value: x, effect: PreferNoSchedule}]}}}
-    room: {patch: Node n1, subresource: status, body: {status: {allocatable: {pods: "9"}}}}
-    tolerate: {patch: Pod p-*, type: json, body: [{op: add, path: /spec/tolerations/-, value: {operator: Exists}}]}
-    touched: {patch: Pod p-count, body: {metadata: *web}}
-    one gate: {patch: Pod gated, body: {spec: {schedulingGates: [{name: b}]}}}
-    no gate: {patch: Pod gated, body: {spec: {schedulingGates: null}}}
+    softened: {patch: Node n1, with: {spec: {taints: [{key: team, value: x, effect: PreferNoSchedule}]}}}
+    room: {patch: Node n1, subresource: status, with: {status: {allocatable: {pods: "9"}}}}
+    tolerate: {patch: Pod p-*, type: json, with: [{op: add, path: /spec/tolerations/-, value: {operator: Exists}}]}
+    touched: {patch: Pod p-count, with: {metadata: *web}}
+    one gate: {patch: Pod gated, with: {spec: {schedulingGates: [{name: b}]}}}
+    no gate: {patch: Pod gated, with: {spec: {schedulingGates: null}}}
   script: hold kubelet-n1; hold kubelet-*/*; settle; edit room; settle; stop
   branches:
     - "3: edit gone; settle; stop"
@@ -221,13 +221,13 @@ blocked by another domain:
     - Pod rack: [{topologySpreadConstraints: [{<<: *hard, topologyKey: rack}]}]
   edits:
     peer: {Pod peer: [*web, *n2]}
-    joins: {patch: Pod b, body: {metadata: *web}}
+    joins: {patch: Pod b, with: {metadata: *web}}
     b gone: {delete: Pod b, grace: 0}
     c gone: {delete: Pod other/c, grace: 0}
-    tainted: {patch: Node n2, body: {spec: *tainted}}
-    unselected: {patch: Node n2, body: {metadata: {labels: {disk: null}}}}
-    rezoned: [{patch: Node n3, body: {metadata: *zone-b}}, {patch: Node n2, body: {metadata: *zone-a}}]
-    rack: {patch: Node n1, body: {metadata: {labels: {rack: ""}}}}
+    tainted: {patch: Node n2, with: {spec: *tainted}}
+    unselected: {patch: Node n2, with: {metadata: {labels: {disk: null}}}}
+    rezoned: [{patch: Node n3, with: {metadata: *zone-b}}, {patch: Node n2, with: {metadata: *zone-a}}]
+    rack: {patch: Node n1, with: {metadata: {labels: {rack: ""}}}}
   script: hold kubelet-*; hold *-controller; settle; stop
   branches:
     - edit peer; settle; stop
@@ -369,7 +369,7 @@ devices:
   edits:
     class: {DeviceClass nic: [{selectors: [{cel: {expression: 'device.driver == "nic.io"'}}]}]}
     claim: {ResourceClaim later: [{devices: {}}]}
-    ssd: {patch: Node n3, body: {metadata: *ssd}}
+    ssd: {patch: Node n3, with: {metadata: *ssd}}
     freed: {delete: Pod first, grace: 0}
     no slices: {delete: ResourceSlice b-2}
   script: hold kubelet-*; settle; stop
@@ -415,12 +415,12 @@ volumes:
     gone: [{delete: Pod b, grace: 0}, {delete: Pod same-disk, grace: 0}, {delete: Pod a, grace: 0}]
     lost: [{delete: PersistentVolume ssd}, {delete: PersistentVolumeClaim zoned}]
     untainted: *untainted
-    labels: {patch: Node n1, body: {metadata: {labels: {disk: ssd, *zone : c}}}}
+    labels: {patch: Node n1, with: {metadata: {labels: {disk: ssd, *zone : c}}}}
     volume: {PersistentVolume named: [*volume, *nfs, {claimRef: {namespace: default, name: named}}]}
     any volume: {PersistentVolume any: [*volume, *nfs]}
-    unzoned: {patch: PersistentVolume zoned, body: {metadata: {labels: null}}}
+    unzoned: {patch: PersistentVolume zoned, with: {metadata: {labels: null}}}
     class: &new-class {<<: *late-class, metadata: {name: new}, provisioner: disk.io}
-    anywhere: {patch: StorageClass zonal, body: {allowedTopologies: null}}
+    anywhere: {patch: StorageClass zonal, with: {allowedTopologies: null}}
     claim: [*new-class, PersistentVolumeClaim missing: [*claim, {storageClassName: new}]]
     preemptor: {Pod preemptor: [*high, *solo]}
   script: hold kubelet-n1; hold kubelet-*/*; hold attach*; hold scheduler; settle; release scheduler; hold persistent*; settle; stop
@@ -451,7 +451,7 @@ waiting for volumes:
     - Pod b: [*one]
   edits:
     gone: {delete: Pod a}
-    returned: {patch: PersistentVolumeClaim late, body: {metadata: {annotations: null}}}
+    returned: {patch: PersistentVolumeClaim late, with: {metadata: {annotations: null}}}
     no claim: {delete: PersistentVolumeClaim late}
     rivals:
       - PersistentVolumeClaim c: [*claim]
@@ -460,7 +460,7 @@ waiting for volumes:
       - Pod c: [*c]
       - Pod d: [*d]
       - Pod e: [*tolerant, {volumes: [{name: v, persistentVolumeClaim: {claimName: late}}]}]
-    replaced: [{patch: Pod a, body: {metadata: {finalizers: null}}}, {delete: Pod a}, Pod a: [*one]]
+    replaced: [{patch: Pod a, with: {metadata: {finalizers: null}}}, {delete: Pod a}, Pod a: [*one]]
     no volume: {delete: PersistentVolume small}
     preemptor: {Pod preemptor: [*high, *one]}
   script: hold kubelet-n1; hold attach*; hold scheduler; settle; release scheduler; hold persistent*; settle; stop
@@ -501,7 +501,7 @@ choice of victims:
     web budget: {PodDisruptionBudget web: [{minAvailable: 3, selector: {matchLabels: {app: web}}}]}
     db budget: {PodDisruptionBudget db: [{minAvailable: 2, selector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}}]}
     empty budget: [PodDisruptionBudget all: [{minAvailable: 9, selector: {}}], PodDisruptionBudget db: [{namespace: kube-system, minAvailable: 9, selector: {matchLabels: {app: web}}}]]
-    evicted: {patch: PodDisruptionBudget web, subresource: status, body: {status: {disruptedPods: {a: "2026-01-01T00:00:00Z"}}}}
+    evicted: {patch: PodDisruptionBudget web, subresource: status, with: {status: {disruptedPods: {a: "2026-01-01T00:00:00Z"}}}}
     rivals: [Pod p: [*mid, *half], Pod q: [*mid, *half], Pod r: [*mid, *one]]
     highest: {Pod s: [*high, *two]}
     polite: {Pod p: [*one, {priorityClassName: polite}]}
@@ -530,11 +530,11 @@ course of a preemption:
   objects: [*mid-class, *high-class, Pod v1: [*n1, *one], Pod v2: [*n1, *one], Pod p: [*mid, *two]]
   edits:
     untainted: *untainted
-    tainted: {patch: Node n1, body: {spec: *tainted}}
+    tainted: {patch: Node n1, with: {spec: *tainted}}
     first gone: {delete: Pod v1, grace: 0}
     both gone: {delete: Pod v*, grace: 0}
     terminating: {delete: Pod v*}
-    touched: {patch: Pod p, body: {metadata: *web}}
+    touched: {patch: Pod p, with: {metadata: *web}}
     replaced: [{delete: Pod p}, Pod p: [*mid, *one]]
     higher: {Pod q: [*high, *two, {schedulerName: second}]}
     equal: {Pod a: [*mid, *one]}

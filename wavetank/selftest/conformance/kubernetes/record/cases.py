@@ -5,17 +5,19 @@ The key ``parts`` is not a case, and holds YAML anchors.
 
 Steps:
 
-- ``GET pods/x``, ``[METHOD target, body, type]``: a request. The target is a plural or a full path.
-  The first item may be a list of pieces.
-- ``[EDIT target, changes]``: a PUT of the current object with these changes.
-- ``WATCH target``: the events that a watch receives at once. ``OPEN target``: those until the case
+- ``get pods/x``, ``[METHOD target, body, type]``: a request. METHOD is ``create``, ``get``,
+  ``update``, ``patch``, ``delete`` or any HTTP method. The target is a plural or a full path. The
+  first item may be a list of pieces.
+- ``[edit target, changes]``: an update of the current object with these changes.
+- ``watch target``: the events that a watch receives at once. ``OPEN target``: those until the case
   ends, within 8 s.
 - ``AS name``: names the last response.
-- ``HOLD text``, ``RELEASE``: the next request pauses before writing an etcd key that contains text.
-- ``LAG``, ``FOLLOW``: in between, the server's caches receive no events.
-- ``COMPACT``: compacts etcd. Events, which have no watch cache, show the effect.
-- ``WAIT``, ``WAIT 2``, ``NEXT_SECOND_STEP``, ``OTHERS``: wait for the caches, for two seconds, for
-  the clock to advance, or for the server's own controllers.
+- ``suspend_handler text``, ``release``: the next request pauses before writing an etcd key that
+  contains text, and then continues.
+- ``hold caches``, ``release caches``: in between, the server's caches receive no events.
+- ``compact``: compacts etcd. Events, which have no watch cache, show the effect.
+- ``settle``, ``jump 2``, ``SECOND``, ``OTHERS``: wait for the caches, for two seconds, for the
+  clock to advance, or for the server's own controllers.
 - ``MANAGED``, ``WARNINGS``: also compare managed fields, or warnings.
 - ``PLUGINS +ServiceAccount -Priority``: use a server with other admission plugins.
 - ``TYPED``: from here on, also send the model the typed requests that its controllers use.
@@ -30,7 +32,10 @@ Within a step:
   recorder's webhooks. ``NO_SERVER``: a URL that refuses connections.
 
 Times in 2019 are compared exactly, and a ``deletionTimestamp`` in whole hours. A replay with
-``--http`` cannot hold, lag, compact or keep a watch open.
+``--http`` cannot suspend a handler, hold the caches, compact or keep a watch open.
+
+A recording has the synonyms of ``core/support/script_words.py``. There, ``HOLD`` in capitals is
+``suspend_handler``, and not ``hold``.
 """
 
 from __future__ import annotations
@@ -48,6 +53,7 @@ import yaml
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
@@ -141,12 +147,28 @@ def _parse_step(data: Any, at: str) -> list[Any]:
     line = step[0] if 1 <= len(step) <= 3 else None
     if isinstance(line, list):
         line = "".join(map(str, line))
-    if not isinstance(line, str) or not (line in _STEP_KEYWORDS or re.match(r"[A-Z]+ \S", line)):
-        raise BadInput(f"{at}: expected [METHOD target, body, type], found {short_repr(data)}")
+    written = line if isinstance(line, str) else ""
+    line = stored_command(Notation.CASE, written)
+    match written.split():
+        case ["hold" | "release", "caches"]:
+            line = line.split()[0]
+        case ["hold", *_] | ["release", _, *_]:
+            raise BadInput(
+                f"{at}: expected `hold caches` or `release caches`, found {short_repr(written)}; "
+                "`suspend_handler TEXT` pauses a request until `release`"
+            )
+        case ["WAIT", _, *_] | ["jump", *_] if not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
+            raise BadInput(
+                f"{at}: expected jump and a number of seconds, found {short_repr(written)}"
+            )
+    if not (line in _STEP_KEYWORDS or re.match(r"[A-Z]+ \S", line)):
+        word = line.partition(" ")[0]
+        hint = word and unknown_command_hint(Notation.CASE, word, (*_STEP_KEYWORDS, "AS", "OPEN"))
+        raise BadInput(
+            f"{at}: expected [METHOD target, body, type], found {short_repr(data)}{hint}"
+        )
     if line.startswith("PLUGINS"):
         parse_admission_plugins(line.partition(" ")[2], at)
-    if line.startswith("WAIT ") and not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
-        raise BadInput(f"{at}: expected WAIT and a number of seconds, found {short_repr(line)}")
     return [line, *step[1:]]
 
 
@@ -154,8 +176,8 @@ def group_by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, l
     """Group the cases by their ``PLUGINS`` step. Each group needs its own server."""
     found: dict[str, dict[str, list[list[Any]]]] = {}
     for name, steps in cases.items():
-        said = (line.partition(" ")[2] for line, *_ in steps if line.startswith("PLUGINS"))
-        found.setdefault(" ".join(said), {})[name] = steps
+        changes = (line.partition(" ")[2] for line, *_ in steps if line.startswith("PLUGINS"))
+        found.setdefault(" ".join(changes), {})[name] = steps
     return found
 
 
