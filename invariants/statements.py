@@ -100,6 +100,40 @@ def facts_of(message: str) -> MessageFacts:
     return message.facts if isinstance(message, MessageWithFacts) else MessageFacts()
 
 
+class Symptom(NamedTuple):
+    """How an invariant is violated, without what varies between runs, such as names and counts.
+
+    - ``problem``: an identifier of what is wrong, such as ``missing``. It is never displayed.
+    - ``kind``, ``fields``: the kind or resource of the object, and the paths of its fields.
+    - ``values``: values that tell problems apart, such as a phase or a request's method.
+    - ``exception``: the type of the exception behind it.
+    - ``location``: where in the source that exception was raised, or the violation reported.
+    """
+
+    problem: str = ""
+    kind: str = ""
+    fields: tuple[str, ...] = ()
+    values: tuple[str, ...] = ()
+    exception: str = ""
+    location: str = ""
+
+
+def attach_symptom(message: str, symptom: Symptom) -> str:
+    """Return the message with the symptom by which a search tells its cause from others."""
+    return attach_facts(message, details=symptom)
+
+
+def symptom_of(message: str) -> Symptom | None:
+    """Return the symptom that is attached to a message, or None."""
+    details = facts_of(message).details
+    return details if isinstance(details, Symptom) else None
+
+
+def generalize_field_path(path: str) -> str:
+    """Return a field's path without list indexes and ordinals: ``spec.containers[].image``."""
+    return "".join(each for each in path if not each.isdigit())
+
+
 def reasons_in(messages: Iterable[str]) -> frozenset[FailureReason]:
     """Return all reasons that the messages give."""
     return frozenset(reason for each in messages for reason in facts_of(each).reasons)

@@ -50,7 +50,7 @@ def brief_hunts() -> Iterator[None]:
     same; commands in new processes do all of it.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.search.hunts.hunt.MAX_SHORTENING_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.run_shrinker.MAX_SHORTENING_STEPS", 0)
         patch.setattr("wavetank.search.hunts.impact_search.TIMELINE_STEPS", 0)
         patch.setattr("wavetank.search.hunts.impact_search.RANDOM_STEPS", 0)
         yield

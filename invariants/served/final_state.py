@@ -15,6 +15,7 @@ from itertools import takewhile
 from typing import Any
 
 from wavetank.invariants.kube.oracle.object_diff import desired_state
+from wavetank.invariants.statements import Symptom, attach_symptom, generalize_field_path
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.meta import key_of
@@ -231,26 +232,37 @@ def describe_final_differences(
     for name in {**absent, **surplus}:
         if paired[name]:  # objects with generated names share one name here
             now, wanted = paired[name] + surplus[name], paired[name] + absent[name]
-            lines.append(
-                f"{name} exists {_format_occurrences(now)}, but "
-                f"{_format_occurrences(wanted)} in {other_run}"
+            problem, line = (
+                "count",
+                (
+                    f"{name} exists {_format_occurrences(now)}, but "
+                    f"{_format_occurrences(wanted)} in {other_run}"
+                ),
             )
         elif name in absent:
-            lines.append(f"{name} is missing, but exists in {other_run}")
+            problem, line = "missing", f"{name} is missing, but exists in {other_run}"
         else:
-            lines.append(f"{name} exists, but does not in {other_run}")
+            problem, line = "surplus", f"{name} exists, but does not in {other_run}"
+        lines.append(attach_symptom(line, Symptom(problem, name.partition(" ")[0])))
     for (_, wanted), (name, content) in pairs:
         for path, one, other in _differences(wanted, content):
+            values: tuple[str, ...] = _generalize_value(one), _generalize_value(other)
             if _is_secret_entry(name) and path.startswith(_SECRET_FIELDS):
-                lines.append(f"{name}: {path} differs from {other_run}")
+                line, values = f"{name}: {path} differs from {other_run}", ()
             elif path == "being deleted" and other:
-                lines.append(f"{name} is still being deleted, but is not in {other_run}")
+                line = f"{name} is still being deleted, but is not in {other_run}"
             else:
                 one, other = _excerpt_at_difference(one, other), _excerpt_at_difference(other, one)
-                lines.append(
-                    f"{name}: {path} is {_format_value(other)} instead of {_format_value(one)}"
-                )
+                line = f"{name}: {path} is {_format_value(other)} instead of {_format_value(one)}"
+            kind, fields = name.partition(" ")[0], (generalize_field_path(path),)
+            lines.append(attach_symptom(line, Symptom("differs", kind, fields, values)))
     yield from sorted(lines)
+
+
+def _generalize_value(value: Any) -> str:
+    """Return a value that may be one of an enumeration, such as a phase, or else its type."""
+    is_enumerated = isinstance(value, bool) or (isinstance(value, str) and value.isalpha())
+    return str(value) if is_enumerated else type(value).__name__
 
 
 def _format_occurrences(count: int) -> str:

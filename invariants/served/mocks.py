@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.statements import copy_facts
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import MockAssertionFailed
 from wavetank.model.interface import Action
@@ -23,4 +24,4 @@ def operator_satisfies_mock_assertions(
 ) -> Iterator[str]:
     """No call of the operator fails an assertion in a mock."""
     for seen in observed:
-        yield seen.sentence()
+        yield copy_facts(seen.sentence(), seen.failure)

@@ -22,6 +22,7 @@ from wavetank.invariants.served.final_state import (
     mock_entries,
     object_name,
 )
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import parse_json, to_canonical_json
 from wavetank.model.api.meta import is_deleting
@@ -159,9 +160,10 @@ def operator_eventually_stops_writing(
     for seen in observed:
         if seen.writes:
             times = "once" if seen.writes == 1 else f"{seen.writes} times"
-            yield (
+            yield attach_symptom(
                 f"the operator has not converged: it still wrote {times} in the last "
-                f"{seen.seconds} s"
+                f"{seen.seconds} s",
+                Symptom("writes"),
             )
 
 
@@ -222,8 +224,9 @@ def operator_leaves_no_orphaned_objects(
         return
     has_data = any(not is_deleting(each) for each in after.stored_objects(VOLUME_KINDS[0]))
     for key in summarize_operator_objects(after, made):
-        if key.split()[0] not in VOLUME_KINDS and not (has_data and key.startswith("Secret ")):
-            yield f"{key} has leaked: it still exists after all custom resources were deleted"
+        if (kind := key.split()[0]) not in VOLUME_KINDS and not (has_data and kind == "Secret"):
+            message = f"{key} has leaked: it still exists after all custom resources were deleted"
+            yield attach_symptom(message, Symptom("leaked", kind))
 
 
 @transition(
@@ -244,7 +247,8 @@ def operator_deletes_only_owned_objects(
         if seen.by != OPERATOR_CLIENT_NAME or seen.verb != "deleted" or seen.uid in made:
             continue
         if not is_deleting(seen.before) and not _belongs_to_operator(seen.obj, before, made):
-            yield f"the operator deleted {seen.kind} {seen.key}, which it did not create"
+            message = f"the operator deleted {seen.kind} {seen.key}, which it did not create"
+            yield attach_symptom(message, Symptom("deleted", seen.kind))
 
 
 def _belongs_to_operator(obj: Any, plane: ControlPlane, made: CreatedByUid) -> bool:

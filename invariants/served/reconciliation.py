@@ -28,6 +28,7 @@ from wavetank.invariants.served.operators import (
     made_by_the_operator,
     state_of_the_mocks,
 )
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json, to_canonical_json
@@ -123,9 +124,10 @@ def operator_recreates_deleted_children(
         existing = {object_name(kv.value) for kv in after.store.keys.values()}
         for name, _ in expected:
             if name in deleted - existing and kind_of_entry(name) not in RUN_ONCE_KINDS:
-                yield (
+                yield attach_symptom(
                     f"{name} was deleted, but the operator does not recreate it; watch that kind "
-                    "(Owns), and check each object in every reconcile"
+                    "(Owns), and check each object in every reconcile",
+                    Symptom("missing", kind_of_entry(name)),
                 )
 
 
@@ -182,9 +184,10 @@ def operator_eventually_removes_its_finalizer(
     for obj in filter(is_deleting, objects):
         for name in obj.metadata.finalizers:
             if name in added and not _may_be_protected(obj, live):
-                yield (
+                yield attach_symptom(
                     f"{object_name(obj)} is stuck terminating: the operator does not remove its "
-                    f"finalizer {name}"
+                    f"finalizer {name}",
+                    Symptom("terminating", obj.kind, values=(name,)),
                 )
 
 
@@ -279,13 +282,15 @@ def operator_never_deletes_claim_in_use(
 ) -> Iterator[str]:
     """An operator does not delete a PersistentVolumeClaim that a workload goes on using."""
     for key, user in users.items():
-        yield (
+        yield attach_symptom(
             f"the operator deleted PersistentVolumeClaim {key}, which {user} still needs; its "
-            "data is lost once the pod stops"
+            "data is lost once the pod stops",
+            Symptom("deleted in use"),
         )
     for key, state in recent.items():
         if state == "deleted" and key not in users and (user := _live_claim_consumer(after, key)):
-            yield (
+            yield attach_symptom(
                 f"the operator deleted PersistentVolumeClaim {key}, although no user asked for "
-                f"that; {user} needs it, and its data is lost"
+                f"that; {user} needs it, and its data is lost",
+                Symptom("deleted unasked"),
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import gc
 import sys
+from collections.abc import Callable
 from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -225,66 +226,90 @@ def _add_search_options(group: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run the hunt, print the result and save the counterexamples."""
+    """Run the hunt that the options select, and return its exit code."""
     load_extensions(options.extensions)
+    return _select_hunt(options)(options)
+
+
+def _select_hunt(options: argparse.Namespace) -> Callable[[argparse.Namespace], int]:
+    """Return the function that runs the hunt. Reject the options that need another kind of hunt."""
     if options.real:
-        _check_option_combinations(options)
-        return hunt_real_components(
-            options, _hunt_request_kwargs(options), lambda: _create_worker_pool(options)
-        )
+        return _hunt_real_components
     if options.components is not None:
         raise BadInput("--components needs --real")
     if options.plain and (options.tour or options.operator is not None):  # 0.1.0 accepted this
         warn(f"--plain has no effect with {'--tour' if options.tour else '--operator'}")
         options.plain = False
     is_process = has_operator_command(options)
-    if is_process and options.operator:  # argparse took the first path for the option's value
-        options.words.insert(0, options.operator)
     if options.operator is not None:
-        supported = (
-            "invariant",
-            "findings",
-            *(["jobs"] if is_process or options.jobs == 1 else []),
-        )
-        unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
-        reject_unsupported_options(options, "--operator", (*unsupported, "tour"))
-        options.manifests, settings = _split_paths_and_settings(options.words)
-        if settings:
-            raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
-        if is_process:
-            return hunt_operator_process(options, may_fork=_is_main_program())
-        return hunt_operator(options)
+        return _hunt_operator_process if is_process else _hunt_python_operator
     if options.script is not None:
         raise BadInput("--script needs --operator")
     if options.show_fault_free:
         raise BadInput("--show-fault-free needs --operator")
-    if options.tour:
-        others = ("timeout", "steps", "budget", "faults", "without")
-        reject_unsupported_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))
-        if options.words or options.format != "text":
-            given = options.words[0] if options.words else f"--format {options.format}"
-            raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
-        return run_tour(options.seed, trace_folder_of(options, TOUR_TRACE_DIR))
+    return _run_tour if options.tour else _hunt_model
+
+
+def _hunt_real_components(options: argparse.Namespace) -> int:
+    _check_option_combinations(options)
+    return hunt_real_components(
+        options, _hunt_request_kwargs(options), lambda: _create_worker_pool(options)
+    )
+
+
+def _hunt_operator_process(options: argparse.Namespace) -> int:
+    if options.operator:  # argparse took the first path for the option's value
+        options.words.insert(0, options.operator)
+    _prepare_operator_options(options, allows_jobs=True)
+    return hunt_operator_process(options, may_fork=_is_main_program())
+
+
+def _hunt_python_operator(options: argparse.Namespace) -> int:
+    _prepare_operator_options(options, allows_jobs=options.jobs == 1)
+    return hunt_operator(options)
+
+
+def _prepare_operator_options(options: argparse.Namespace, *, allows_jobs: bool) -> None:
+    """Reject what only a model hunt supports, and set ``options.manifests``."""
+    supported = ("invariant", "findings", *(["jobs"] if allows_jobs else []))
+    unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
+    reject_unsupported_options(options, "--operator", (*unsupported, "tour"))
+    options.manifests, settings = _split_paths_and_settings(options.words)
+    if settings:
+        raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
+
+
+def _run_tour(options: argparse.Namespace) -> int:
+    others = ("timeout", "steps", "budget", "faults", "without")
+    reject_unsupported_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))
+    if options.words or options.format != "text":
+        given = options.words[0] if options.words else f"--format {options.format}"
+        raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
+    return run_tour(options.seed, trace_folder_of(options, TOUR_TRACE_DIR))
+
+
+def _hunt_model(options: argparse.Namespace) -> int:
+    """Hunt in a model, print the result and save the counterexamples."""
     _check_option_combinations(options)
     folder, html = trace_folder_of(options, DEFAULT_TRACE_DIR), html_path_of(options)
     arguments, findings = _hunt_request_kwargs(options), options.findings or 1
-    order = HuntRequest.of(**arguments)
-    if not model_entry_named(order.model.name).is_hunted:
-        warn(f"the {order.model.name} model is not meant for hunts, and may give false alarms")
-    for remark in (*(() if is_quiet() else order.made_up), *order.left_out):
+    request = HuntRequest.of(**arguments)
+    if not model_entry_named(request.model.name).is_hunted:
+        warn(f"the {request.model.name} model is not meant for hunts, and may give false alarms")
+    for remark in (*(() if is_quiet() else request.made_up), *request.left_out):
         warn(remark)
-    warn_of_unused_extensions(options, order.model)
+    warn_of_unused_extensions(options, request.model)
     if options.corpus is not None:
         why = why_not_writable(options.corpus)
         if why is not None:
             raise BadInput(f"--corpus {why}")
-        order = evolve(order, corpus=read_corpus(options.corpus, order.model.name))
+        request = evolve(request, corpus=read_corpus(options.corpus, request.model.name))
     components = parse_names(options.coverage or "")
-    if order.coverage:  # rejects unknown components before the hunt
-        report_coverage(order.model, ReachedCoverageGoals(), components)
+    if request.coverage:  # rejects unknown components before the hunt
+        report_coverage(request.model, ReachedCoverageGoals(), components)
     early_saves = ProvisionalTraces(folder)
     gc.freeze()  # the modules stay until the end, so the collector need not traverse them
-    with hunt_progress_line(order.name) as show:
+    with hunt_progress_line(request.name) as show:
 
         def on_progress(now: HuntProgress) -> None:
             show(now)
@@ -294,20 +319,20 @@ def run(options: argparse.Namespace) -> int:
                 _save_corpus(options.corpus, now.learned)
 
         is_default = options.jobs is None and not options.dask
-        if is_default and not _should_parallelize(order):
-            result = order.carry_out(findings, on_progress)
+        if is_default and not _should_parallelize(request):
+            result = request.carry_out(findings, on_progress)
         else:
             from wavetank.search.hunts.parallel import ParallelHunt, run_parallel_hunt
 
-            job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
+            job = ParallelHunt(request, arguments, tuple(options.extensions), findings)
             workers = _create_worker_pool(options)[0]
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
     reached = result.conditions
-    coverage = None if reached is None else report_coverage(order.model, reached, components)
+    coverage = None if reached is None else report_coverage(request.model, reached, components)
     as_json = options.format == "json"
     code = report_hunt(
-        result, folder, as_json=as_json, coverage=coverage, shows_harm=order.shows_harm
+        result, folder, as_json=as_json, coverage=coverage, shows_harm=request.shows_harm
     )
     if html is not None:
         summary = (*format_no_findings(result), format_hunt_summary(result, ()))
@@ -334,12 +359,12 @@ def _save_corpus(folder: Path, learned: Any) -> None:
         report_warning(f"--corpus {folder}: cannot be written, so this hunt does not add to it")
 
 
-def _should_parallelize(order: HuntRequest) -> bool:
+def _should_parallelize(request: HuntRequest) -> bool:
     """Return whether a hunt is long enough for all cores, and can be divided among them."""
-    seconds, steps = order.budget.seconds, order.budget.steps
+    seconds, steps = request.budget.seconds, request.budget.steps
     is_short = (seconds or inf) <= SHORT_HUNT_SECONDS or (steps or inf) <= SHORT_HUNT_STEPS
     is_divisible = (
-        order.driver == RANDOM_WALK_DRIVER and not order.own and "-" not in order.manifests
+        request.driver == RANDOM_WALK_DRIVER and not request.own and "-" not in request.manifests
     )
     return is_divisible and not is_short
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.served.final_state import cluster_outcome, describe_final_differences
+from wavetank.invariants.statements import copy_facts
 from wavetank.model.api.json_text import parse_json
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import ComponentFailed, ReleasesCompared
@@ -26,7 +27,7 @@ def component_does_not_crash_or_hang(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ComponentFailed, ...]
 ) -> Iterator[str]:
     """A real controller or scheduler does not panic, exit or compute forever."""
-    return (seen.sentence() for seen in observed)
+    return (copy_facts(seen.sentence(), seen.reason) for seen in observed)
 
 
 @transition(

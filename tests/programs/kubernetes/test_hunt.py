@@ -11,8 +11,8 @@ from wavetank.cli import main
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.kubernetes import component
-from wavetank.programs.kubernetes.findings import FindingSignature
 from wavetank.programs.kubernetes.hunt import TrialStats
+from wavetank.search.causes import Cause
 
 pytestmark = pytest.mark.slow
 
@@ -104,7 +104,7 @@ def test_bad_options_are_rejected(fake_release, capsys, words, message):
 
 
 def test_alarm_without_a_finding_is_counted_as_not_reproduced():
-    cause, total = FindingSignature("1.34.3", "claim"), TrialStats()
+    cause, total = Cause("claim", release="1.34.3"), TrialStats()
     total.add(TrialStats(seeds=2, alarms=Counter({cause: 1})))
     assert (total.judged, total.unrepeated) == (2, {cause: 1})
 

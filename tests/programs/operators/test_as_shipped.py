@@ -17,6 +17,7 @@ from wavetank.programs.operators.python_pod import pod_settings
 from wavetank.programs.operators.status import unhealthy_status_signals
 from wavetank.programs.operators.user_operations import custom_resources_of
 from wavetank.programs.serve.controller_selection import with_controllers
+from wavetank.search.causes import Cause
 from wavetank.search.hunts.budget import Budget
 
 SITE = (CASES / "site.yaml").read_text()
@@ -152,7 +153,7 @@ def test_interrupted_confirmation_reports_the_suspected_violation():
     hunt.repeat, outcome = Mock(side_effect=KeyboardInterrupt), Mock()
     outcome.cluster.evidence.return_value = ("Service a/b is missing",)
     with pytest.raises(KeyboardInterrupt):
-        hunt._confirm(OperatorPlan(0, ()), outcome, "converges")
+        hunt._confirm(OperatorPlan(0, ()), outcome, "converges", frozenset((Cause("converges"),)))
     assert "suspected, but not yet confirmed: converges: Service a/b is missing" in hunt.notes
 
 

@@ -19,6 +19,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.renamed import builtin_name
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.interface import Action
 from wavetank.model.program import NeverEnds, NoProgram, ProgramError, program
 
@@ -187,7 +188,15 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
             "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
         )
         message = f"{action.sentence()}: {describe_error(error)}{location}"
-    return Finding(NO_STEP_RAISES, (message,))
+    return Finding(NO_STEP_RAISES, (attach_symptom(message, _symptom_of_error(error)),))
+
+
+def _symptom_of_error(error: BaseException) -> Symptom:
+    """Return the type and location of an exception, or of the one that it wraps."""
+    raised = error.__cause__ or error
+    last = traceback.extract_tb(raised.__traceback__)[-1:]
+    location = "".join(f"{Path(each.filename).name}:{each.lineno}" for each in last)
+    return Symptom(exception=type(raised).__name__, location=location)
 
 
 def _format_hang_location(error: StepHangs) -> str:

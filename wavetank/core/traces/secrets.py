@@ -19,6 +19,7 @@ import attrs
 from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
 from wavetank.core.traces.tokens import without_tokens
 from wavetank.core.traces.trace import Trace
+from wavetank.invariants.statements import copy_facts
 from wavetank.model.api.config import Secret
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
@@ -47,7 +48,7 @@ def redact_trace(trace: Trace) -> Trace:
     redactor = SecretRedactor()
     config = redactor.config(trace.config)
     actions = tuple(redactor.call(a) if isinstance(a, Call) else a for a in trace.actions)
-    evidence = tuple(map(redactor.free_text, trace.evidence))
+    evidence = tuple(copy_facts(redactor.free_text(each), each) for each in trace.evidence)
     return attrs.evolve(trace, config=config, actions=actions, evidence=evidence)
 
 

@@ -13,6 +13,7 @@ from time import monotonic
 
 from attrs import evolve
 
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.apiserver.forwarding import to_http_response
 from wavetank.model.apiserver.rendering import failure_response
 from wavetank.model.apiserver.requests import Response
@@ -55,6 +56,8 @@ HANG_TIMEOUT_SECONDS = 300
 _PANIC_LOG_PATTERN = re.compile(
     r'^(?:panic|fatal error): (.*)|Observed a panic\W+(?:panic=")?([^"\n]*)', re.M
 )
+_GO_STACK_FRAME = re.compile(r"^\s*(\S+)\([^()\n]*\)\n\s+\S+\.go:\d+", re.M)
+_GO_PANIC_HANDLERS = ("panic", "runtime.", "runtime/", "k8s.io/apimachinery/pkg/util/runtime.")
 _EVENTS_API_PATH = re.compile(r"/api(/v1|s/events\.k8s\.io/v1)/namespaces/[^/]+/events\b")
 
 _documents: dict[tuple[str, str, frozenset[str] | None, bool], ServerResponse] = {}
@@ -63,6 +66,10 @@ _documents: dict[tuple[str, str, frozenset[str] | None, bool], ServerResponse] =
 
 class ProgramFailed(Exception):
     """The program has exited or hangs. The message says which, as a predicate."""
+
+    def __init__(self, message: str, symptom: Symptom | None = None) -> None:
+        super().__init__(message)
+        self.reason = attach_symptom(message, symptom or Symptom())
 
 
 class CannotJudge(Exception):
@@ -185,14 +192,15 @@ class RealComponent:
             elif not (timer := self.process.clock.next_timer()):
                 pause = min(pause * 1.5, LONGEST_POLL)
             elif self.process.exit_code is not None:
-                raise ProgramFailed(self._describe_exit())
+                raise self._exit_failure()
             elif not self._listener.poll(0):
                 self.next_timer = timer
                 return
             if (waited := monotonic() - began) > WATCHED_AFTER_SECONDS:
                 cpu_seconds = cpu_seconds or self.process.cpu_seconds
                 if self.process.cpu_seconds - cpu_seconds > HANG_CPU_SECONDS:
-                    raise ProgramFailed(f"hangs: it computes for {HANG_CPU_SECONDS} s without rest")
+                    message = f"hangs: it computes for {HANG_CPU_SECONDS} s without rest"
+                    raise ProgramFailed(message, Symptom("hang"))
                 if waited > HANG_TIMEOUT_SECONDS:
                     raise CannotJudge(f"{self.name} was not idle after {HANG_TIMEOUT_SECONDS} s")
 
@@ -203,14 +211,18 @@ class RealComponent:
             if why := describe_in_tree_storage(objects):
                 raise CannotJudge(f"the real {self.name} could act outside the cluster: {why}")
 
-    def _describe_exit(self) -> str:
+    def _exit_failure(self) -> ProgramFailed:
         log = self.process.log.read_text(errors="replace")
-        if panics := _PANIC_LOG_PATTERN.findall(log):
-            return f"crashes: {''.join(panics[-1])[:200]}"
+        if panics := list(_PANIC_LOG_PATTERN.finditer(log)):
+            symptom = Symptom("panic", location=_panicking_function(log[panics[-1].end() :]))
+            return ProgramFailed(f"crashes: {''.join(panics[-1].groups(''))[:200]}", symptom)
         if not self.informers.has_listed or (self.process.exit_code or 0) < 0:
             raise CannotJudge(str(self.process.error(f"exited with code {self.process.exit_code}")))
         last = log.strip().rpartition("\n")[2].partition("] ")[2]
-        return f"exits with code {self.process.exit_code}: {last[:200]}"
+        code = str(self.process.exit_code)
+        return ProgramFailed(
+            f"exits with code {code}: {last[:200]}", Symptom("exit", values=(code,))
+        )
 
     def _accept(self, talk: ServerConnection, request: IncomingRequest) -> None:
         path = request.target.partition("?")[0]
@@ -240,3 +252,9 @@ class RealComponent:
                 restrict_discovery_to_kinds(kinds, answer) if kinds and is_limited else answer
             )
         return documents[key]
+
+
+def _panicking_function(stack_trace: str) -> str:
+    """Return the function that panicked in a Go stack trace. Its line would differ by release."""
+    functions = (each.rpartition("/vendor/")[2] for each in _GO_STACK_FRAME.findall(stack_trace))
+    return next((each for each in functions if not each.startswith(_GO_PANIC_HANDLERS)), "")

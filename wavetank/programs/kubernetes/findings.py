@@ -1,9 +1,12 @@
-"""Turns an alarm into a finding: it must repeat, and is then shrunk and recorded as a trace."""
+"""Turns an alarm into a finding: it must repeat, and is then shrunk and recorded as a trace.
+
+The search loop calls these stages through the strategy in ``hunt.py``.
+"""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from attrs import evolve, frozen
 
@@ -18,13 +21,17 @@ from wavetank.invariants.served.final_state import (
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import CompareReleases
+from wavetank.programs.kubernetes.causes import alarm_cause
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.invariants import known_bug_of
 from wavetank.programs.kubernetes.recovery import to_replayable_model_run
 from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.run import INITIAL_CLOCK_OFFSET_S, RealRun
 from wavetank.programs.kubernetes.trials import Trial, run_trial
 from wavetank.search.scenarios.shrink import simpler_scenarios
+from wavetank.search.shrinker import shrink_greedily
+
+if TYPE_CHECKING:
+    from wavetank.search.causes import Cause
 
 REPEATS, MIN_REPEATS = 5, 2
 """A trial with an alarm is played this often in all, and the alarm must occur in so many plays."""
@@ -36,32 +43,23 @@ REFERENCE_RELEASE_RUNS = 4
 
 DRIVER_NAME = "hunt --real"
 
-_NAMES_AND_NUMBERS = re.compile(r"(?<=Pod )\S+|(?<=pod )\S+|\S*[\d/]\S*|s\b")
-
 
 @frozen
-class FindingSignature:
-    """What the alarms of one finding have in common.
+class Alarm:
+    """A violation in a ``trial``: its ``cause``, and the ``runs`` of that trial that have it.
 
-    - ``release``, ``invariant``: what is violated, and where.
-    - ``bug``: the catalogued bug that explains it, or "".
-    - ``component``, ``symptom``: otherwise the real component, and the evidence without names.
+    ``elsewhere`` has the number of such runs for each other release.
     """
 
-    release: str
-    invariant: str
-    bug: str = ""
-    component: str = ""
-    symptom: str = ""
+    cause: Cause
+    trial: Trial
+    runs: tuple[RealRun, ...]
+    elsewhere: tuple[tuple[str, int], ...] = ()
 
-    @classmethod
-    def of(cls, run: RealRun) -> FindingSignature:
-        """Return the cause of a run's violation."""
-        finding, version = run.findings[0], run.release.version
-        if bug := known_bug_of(run):
-            return cls(version, finding.invariant.name, bug)
-        symptom = " ".join(_NAMES_AND_NUMBERS.sub("", finding.evidence[0]).split())
-        return cls(version, finding.invariant.name, "", run.config.real_components[0], symptom)
+    def to_finding(self) -> RealFinding:
+        """Return the alarm as plain data, with the trace of its shortest run."""
+        trace = build_violation_trace(self.trial, min(self.runs, key=lambda run: len(run.actions)))
+        return RealFinding(self.cause, self.trial, trace, len(self.runs), self.elsewhere)
 
 
 @frozen
@@ -73,7 +71,7 @@ class RealFinding:
     - ``elsewhere``: that number for each other release.
     """
 
-    cause: FindingSignature
+    cause: Cause
     trial: Trial
     trace: Trace
     repeats: int
@@ -108,65 +106,52 @@ class TrialRunner:
         second.attempt(CompareReleases(first.release.version, to_canonical_json(expected)))
         return second
 
-    def finding(self, trial: Trial, run: RealRun, enough: Callable[[], bool]) -> RealFinding | None:
-        """Repeat and shrink a trial whose ``run`` has an alarm. Return None if it does not repeat.
+    def repeat(self, alarm: Alarm) -> Alarm | None:
+        """Play an alarm's trial again. Return it with those runs, or None if it does not repeat."""
+        again = self._recurrences(alarm.trial, alarm.cause, alarm.runs[0].release, REPEATS - 1)
+        runs = (*alarm.runs, *again)
+        return evolve(alarm, runs=runs) if len(runs) >= MIN_REPEATS else None
 
-        ``enough`` ends the shrinking early.
-        """
-        cause = FindingSignature.of(run)
-        runs = [run, *self._recurrences(trial, cause, run.release, REPEATS - 1)]
-        if len(runs) < MIN_REPEATS:
-            return None
-        simpler = self._shrunk(trial, cause, run.release, enough)
-        again = [] if simpler is trial else self._recurrences(simpler, cause, run.release, REPEATS)
-        if len(again) >= max(MIN_REPEATS, len(runs) - 1):
-            trial, runs = simpler, again
+    def shrink(self, alarm: Alarm, should_stop: Callable[[], bool]) -> Alarm:
+        """Return the alarm with a simpler trial, if that repeats about as often."""
+        cause, release = alarm.cause, alarm.runs[0].release
+
+        def reproduce(trial: Trial) -> Trial | None:
+            return trial if self._recurrences(trial, cause, release, 1) else None
+
+        simpler = list(
+            shrink_greedily(alarm.trial, _simpler_trials, reproduce, should_stop, MAX_SHRINK_RUNS)
+        )
+        again = self._recurrences(simpler[-1], cause, release, REPEATS) if simpler else []
+        is_reliable = len(again) >= max(MIN_REPEATS, len(alarm.runs) - 1)
+        return Alarm(cause, simpler[-1], tuple(again)) if is_reliable else alarm
+
+    def with_other_releases(self, alarm: Alarm) -> Alarm:
+        """Return the alarm with how often its trial has it on the other release."""
+        cause, trial = alarm.cause, alarm.trial
         others = () if cause.invariant.startswith("releases_") else self.releases
         elsewhere = tuple(
             (each.version, len(self._recurrences(trial, cause, each, REPEATS)))
             for each in others
-            if each != run.release
+            if each != alarm.runs[0].release
         )
-        shortest = min(runs, key=lambda each: len(each.actions))
-        return RealFinding(
-            cause, trial, build_violation_trace(trial, shortest), len(runs), elsewhere
-        )
+        return evolve(alarm, elsewhere=elsewhere)
 
     def _recurrences(
-        self, trial: Trial, cause: FindingSignature, release: KubernetesRelease, plays: int
+        self, trial: Trial, cause: Cause, release: KubernetesRelease, plays: int
     ) -> list[RealRun]:
         """Return those of some plays on a release that have an alarm of this kind."""
         is_comparison = cause.invariant.startswith("releases_")
-        judge = self if is_comparison else evolve(self, releases=(release,))
+        runner = self if is_comparison else evolve(self, releases=(release,))
         wanted, found = evolve(cause, release=release.version), []
         for _ in range(plays):
             try:
-                run = judge.runs(trial)[-1]
+                run = runner.runs(trial)[-1]
             except (CannotJudge, ValueError):  # or the API server rejects the simpler cluster
                 continue
-            if run.findings and FindingSignature.of(run) == wanted:
+            if run.findings and alarm_cause(run) == wanted:
                 found.append(run)
         return found
-
-    def _shrunk(
-        self,
-        trial: Trial,
-        cause: FindingSignature,
-        release: KubernetesRelease,
-        enough: Callable[[], bool],
-    ) -> Trial:
-        tried: set[str] = set()
-        while True:
-            for candidate, change in _simpler_trials(trial):
-                if len(tried) >= MAX_SHRINK_RUNS or enough():
-                    return trial
-                if change not in tried:
-                    tried.add(change)
-                    if self._recurrences(candidate, cause, release, 1):
-                        trial = candidate
-                        break
-            else:
-                return trial
 
 
 def _simpler_trials(trial: Trial) -> Iterator[tuple[Trial, str]]:

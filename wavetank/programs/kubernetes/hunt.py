@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import closing, nullcontext
 from itertools import count, islice
 from math import inf
@@ -21,10 +21,11 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import load_trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.programs.kubernetes.causes import alarm_cause
 from wavetank.programs.kubernetes.cluster import replaceable_components
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.findings import (
-    FindingSignature,
+    Alarm,
     RealFinding,
     TrialRunner,
     build_violation_trace,
@@ -38,7 +39,10 @@ from wavetank.programs.kubernetes.trials import (
     seeds_round_robin_by_subject,
     trial_from_scenario,
 )
+from wavetank.search.causes import Cause
+from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.hunts.parallel import (
     POLL_SECONDS,
     TRACE_SOURCE,
@@ -135,9 +139,9 @@ class TrialStats:
     silent: int = 0
     runs: Counter[str] = field(factory=Counter)
     requests: Counter[str] = field(factory=Counter)
-    alarms: Counter[FindingSignature] = field(factory=Counter)
+    alarms: Counter[Cause] = field(factory=Counter)
     undecided: Counter[str] = field(factory=Counter)
-    findings: dict[FindingSignature, RealFinding] = field(factory=dict)
+    findings: dict[Cause, RealFinding] = field(factory=dict)
     why_real_time: str = ""
     is_interrupted: bool = False
 
@@ -147,7 +151,7 @@ class TrialStats:
         return self.seeds + self.new
 
     @property
-    def unrepeated(self) -> dict[FindingSignature, int]:
+    def unrepeated(self) -> dict[Cause, int]:
         """The alarms that did not become findings."""
         return {cause: n for cause, n in self.alarms.items() if cause not in self.findings}
 
@@ -171,57 +175,78 @@ class TrialBatch:
     number: int
     hunt: RealHuntRequest
     numbers: tuple[int, ...]
-    known: frozenset[FindingSignature]
+    known: frozenset[Cause]
     until: float | None
 
     def run(self, on_progress: Callable[[HuntProgress], None]) -> TrialStats:
         """Play the trials. An interrupt returns the tally so far."""
         load_extensions_once(self.hunt.extensions)
-        request, tally = HuntRequest.of(**self.hunt.words), TrialStats()
-        judge = TrialRunner(self.hunt.checker(request), self.hunt.releases)
-        try:
-            for number in self.numbers:
-                if time.time() >= (self.until or inf):
-                    break
-                if (trial := self.hunt.trial(request, number)) is None:
-                    tally.passed_over += number >= 0
-                    continue
-                try:
-                    self._play(judge, trial, number, tally, on_progress)
-                except CannotJudge as error:
-                    tally.undecided[str(error)] += 1
-                on_progress(HuntProgress(tally.judged, 0, 0.0))
-        except KeyboardInterrupt:
-            tally.is_interrupted = True
-        return tally
+        loop = SearchLoop(Budget(None if self.until is None else self.until - time.time()))
+        loop.add_known(self.known)
+        strategy = _RealStrategy(self, loop, on_progress)
+        loop.run(strategy)
+        strategy.tally.is_interrupted = loop.is_interrupted
+        return strategy.tally
 
-    def _play(
-        self,
-        judge: TrialRunner,
-        trial: Trial,
-        number: int,
-        tally: TrialStats,
-        on_progress: Callable[[HuntProgress], None],
+
+class _RealStrategy(SearchStrategy[Alarm]):
+    """The stages of the search in one batch of trials. ``tally`` has its results."""
+
+    def __init__(
+        self, batch: TrialBatch, loop: SearchLoop, on_progress: Callable[[HuntProgress], None]
     ) -> None:
-        runs = judge.runs(trial)
+        self._batch, self._loop, self._on_progress = batch, loop, on_progress
+        self._request = HuntRequest.of(**batch.hunt.words)
+        self._runner = TrialRunner(batch.hunt.checker(self._request), batch.hunt.releases)
+        self.tally = TrialStats()
+
+    def trials(self) -> Generator[Iterable[Violation[Alarm]], None, None]:
+        for number in self._batch.numbers:
+            if self._loop.is_out_of_time:  # a batch may also start after the deadline
+                return
+            if (trial := self._batch.hunt.trial(self._request, number)) is None:
+                self.tally.passed_over += number >= 0
+                continue
+            try:
+                alarms = self._play(trial, is_seed=number >= 0)
+            except CannotJudge as error:
+                self.tally.undecided[str(error)] += 1
+            else:
+                yield (Violation(frozenset((each.cause,)), each) for each in alarms)
+            self._on_progress(HuntProgress(self.tally.judged, 0, 0.0))
+
+    def _play(self, trial: Trial, *, is_seed: bool) -> list[Alarm]:
+        """Play a trial on each release, count it, and return its alarms."""
+        runs, tally = self._runner.runs(trial), self.tally
         tally.why_real_time = runs[0].why_real_time or tally.why_real_time
         if not any(run.requests or run.findings for run in runs):
             tally.silent += 1
-            return
-        tally.seeds, tally.new = tally.seeds + (number >= 0), tally.new + (number < 0)
+            return []
+        tally.seeds, tally.new = tally.seeds + is_seed, tally.new + (not is_seed)
         requests = sum((run.requests_by_component() for run in runs), Counter[str]())
         tally.runs.update(requests.keys())
         tally.requests += requests
-        for run in (each for each in runs if each.findings):
-            tally.alarms[cause := FindingSignature.of(run)] += 1
-            if cause not in self.known and cause not in tally.findings:
-                on_progress(
-                    HuntProgress(0, 0, 0.0, found=build_violation_trace(trial, run), is_raw=True)
-                )
-                until = max(self.until or inf, time.time() + MIN_SHRINK_SECONDS)
-                if finding := judge.finding(trial, run, lambda: time.time() > until):  # noqa: B023
-                    tally.findings[cause] = finding
-                    on_progress(HuntProgress(0, 0, 0.0, found=finding.trace))
+        alarms = [Alarm(alarm_cause(run), trial, (run,)) for run in runs if run.findings]
+        tally.alarms.update(each.cause for each in alarms)
+        return alarms
+
+    def repeat(self, violation: Violation[Alarm]) -> Violation[Alarm] | None:
+        alarm = violation.example
+        raw = build_violation_trace(alarm.trial, alarm.runs[0])
+        self._on_progress(HuntProgress(0, 0, 0.0, found=raw, is_raw=True))
+        repeated = self._runner.repeat(alarm)
+        return None if repeated is None else Violation(violation.causes, repeated)
+
+    def shrink(self, violation: Violation[Alarm]) -> Iterator[Violation[Alarm]]:
+        deadline = self._loop.shrink_deadline(MIN_SHRINK_SECONDS)
+        simpler = self._runner.shrink(violation.example, lambda: self._loop.seconds > deadline)
+        yield Violation(violation.causes, self._runner.with_other_releases(simpler))
+
+    def save(self, violation: Violation[Alarm]) -> None:
+        """Keep a finding, unless its counts are incomplete. Its raw trace is saved in any case."""
+        if not self._loop.is_interrupted:
+            finding = self.tally.findings[violation.example.cause] = violation.example.to_finding()
+            self._on_progress(HuntProgress(0, 0, 0.0, found=finding.trace))
 
 
 def run_real_hunt(

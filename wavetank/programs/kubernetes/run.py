@@ -1,6 +1,6 @@
 """A run in which some components are real programs.
 
-After each step, the programs are told what it did to their processes: an event was received, a
+After each step, the programs learn what it did to their processes: an event was received, a
 response arrived, time passed, the process crashed. The run then waits until they are idle, and adds
 their new requests as steps. Any driver that only goes forward can therefore use it. Its actions
 replay on the model alone.
@@ -226,7 +226,7 @@ class RealRun(Run[ControlPlane]):
                 left -= step
                 self._pass(component, step)
 
-    # What the programs are told.
+    # Passing steps on to the programs.
 
     def start_programs(self) -> None:
         """Start the programs whose processes are up and lead, and stop the others."""
@@ -302,7 +302,7 @@ class RealRun(Run[ControlPlane]):
             yield
         except ProgramFailed as failure:
             component.stop()
-            self.attempt(FailByItself(component.name, str(failure)))
+            self.attempt(FailByItself(component.name, failure.reason))
         while component.arrived and not self.findings:
             self._issue(component)
 

@@ -9,13 +9,15 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from itertools import pairwise
+from typing import Any
 
 from attrs import define
 
+from wavetank.invariants.statements import Symptom, attach_symptom, generalize_field_path
 from wavetank.model.api.json_text import parse_json_object
-from wavetank.programs.operators.request_text import describe_error
+from wavetank.programs.operators.request_text import describe_error, resource_of
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
 
 FUTILE_RETRY_THRESHOLD = 3
@@ -88,6 +90,12 @@ class RejectedRequest:
         return self.code == 409 and self.attempts < FUTILE_RETRY_THRESHOLD
 
 
+def _rejected_fields(status: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the fields that a Status names as the causes of a rejection."""
+    causes = (status.get("details") or {}).get("causes") or ()
+    return tuple(sorted({generalize_field_path(each.get("field", "")) for each in causes}))
+
+
 class OperatorFailures:
     """The failures of the operator in one run.
 
@@ -126,16 +134,20 @@ class OperatorFailures:
         self._sent.setdefault(f"{method} {target}", []).append(self.clock())
         if (code := answer.code) < 400 or code in _TRANSIENT_CODES or "dryRun=" in query:
             return
-        message = (parse_json_object(answer.content.decode(errors="replace")) or {}).get(
-            "message", ""
-        )
+        status = parse_json_object(answer.content.decode(errors="replace")) or {}
+        message = status.get("message", "")
         if _EXPECTED_REJECTION.search(str(message)):
             return
         content_type = request.headers.get("content-type", "")
         is_test = "json-patch" in content_type and b'"test"' in request.body
         is_permanent = code not in (404, 409) and not (code == 422 and is_test)
         is_permanent |= code == 404 and method in WRITE_METHODS and not is_served()
-        words = f"{method} {path} gets {describe_error(path, code, message)}"
+        words = attach_symptom(
+            f"{method} {path} gets {describe_error(path, code, message)}",
+            Symptom(
+                "rejected", resource_of(request), _rejected_fields(status), (method, str(code))
+            ),
+        )
         attempts = 1 + (0 if before is None else before.attempts)
         self.rejections[method, target] = RejectedRequest(
             method, target, code, words, is_permanent, attempts, "apply-patch" in content_type

@@ -1,31 +1,30 @@
 """Searches for a run in which a real operator violates an invariant, and shrinks that run.
 
 A run is determined by its user operations, its injected faults and a seed. The invariants are those
-of the ``served`` model. The search does not depend on how the operator runs: see ``interface.py``.
+of the ``served`` model. This module runs and judges plans, and ``strategy.py`` has the stages of
+the search. Neither depends on how the operator runs: see ``interface.py``.
 """
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from typing import Any
 
 from attrs import evolve
 
 from wavetank.invariants.renamed import present_names
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.permissions import MissingRule
-from wavetank.programs.operators.plan import OperatorPlan, attach_plan
+from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.results import OperatorCounterexample as OperatorCounterexample
 from wavetank.programs.operators.results import OperatorHuntResult as OperatorHuntResult
 from wavetank.programs.operators.retest import OperatorReplayResult as OperatorReplayResult
 from wavetank.programs.operators.retest import first_difference as first_difference
 from wavetank.programs.operators.retest import replay_with_operator as replay_with_operator
-from wavetank.programs.operators.runner import PythonRunner, as_operator_runner
+from wavetank.programs.operators.runner import as_operator_runner
 from wavetank.programs.operators.screening import (
     UserOperationScreening,
     reject_idle_operator,
@@ -33,7 +32,7 @@ from wavetank.programs.operators.screening import (
 )
 from wavetank.programs.operators.search_order import PlanWithFaults as PlanWithFaults
 from wavetank.programs.operators.search_order import SearchOrder
-from wavetank.programs.operators.shrinking import normalized_evidence, shrink_candidates
+from wavetank.programs.operators.strategy import OperatorStrategy
 from wavetank.programs.operators.summary import OperatorHuntCoverage
 from wavetank.programs.operators.user_operations import GeneratedUser, UserOperationSource
 from wavetank.programs.operators.volume_expansion import with_volume_expansion
@@ -46,18 +45,10 @@ from wavetank.programs.serve.fault_schedule import (
 )
 from wavetank.programs.serve.unenforced import describe_uncalled_webhooks
 from wavetank.search.hunts.budget import Budget
-
-MAX_SHRINK_RUNS = 60
-"""Maximum number of runs spent on shrinking."""
+from wavetank.search.hunts.loop import SearchLoop
 
 RESYNC_GRACE_S = 900
 """Extra simulated seconds in which an operator may repair a wrong final state."""
-
-_RESYNC_FIXABLE_INVARIANTS = (
-    "operator_converges_to_fault_free_state",
-    "operator_leaves_no_orphaned_objects",
-    *BAD_REFERENCE_RUN_INVARIANTS,
-)
 
 
 class OperatorHunt:
@@ -85,7 +76,7 @@ class OperatorHunt:
     ) -> None:
         self.program, self.runner, self.full = program, as_operator_runner(program), config
         self.without = (*without, LEADER_LOSS.what)  # etcd is a single store here
-        if isinstance(self.runner, PythonRunner):
+        if not self.runner.supports_failover:
             self.without += (FAILOVER.what,)
         self.user = user or GeneratedUser(config)
         self.invariants = None if invariants is None else present_names(invariants)
@@ -117,8 +108,8 @@ class OperatorHunt:
         self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
     ) -> OperatorRun:
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
-        fate = FaultSchedule(plan.seed, given, without=self.without)
-        outcome = self.runner.run(config or self.config, plan.operations, fate)
+        schedule = FaultSchedule(plan.seed, given, without=self.without)
+        outcome = self.runner.run(config or self.config, plan.operations, schedule)
         outcome.cluster.selected = self.invariants
         self._has_effects |= outcome.cluster.last_effect is not None
         self._first = self._first or outcome
@@ -135,7 +126,7 @@ class OperatorHunt:
         outcome = self.oracle.fault_free(plan)
         if is_first and not (outcome.cluster.is_wrong or outcome.cluster.session.broken):
             reject_incomplete_input(self.runner.name, outcome)
-            self._refuse_what_does_nothing(outcome)
+            self._reject_idle_operator(outcome)
         if given == ():
             is_decided = self.oracle.can_judge(outcome) and not outcome.cluster.is_cut_short
         else:
@@ -145,14 +136,14 @@ class OperatorHunt:
         self.undecided += not is_decided
         if plan.operations in self._order.operations:
             self.notes |= dict.fromkeys(outcome.cluster.notes)
-        if outcome.cluster.leases and isinstance(self.runner, PythonRunner):
+        if outcome.cluster.leases and not self.runner.supports_failover:
             self.notes["not tested: failover, which needs the operator as a command"] = None
         if not self.oracle.can_judge(outcome):
             failed = f"connect ({outcome.cluster.failures.last_error})"
             self.unanswered |= dict.fromkeys(outcome.cluster.refused or [failed])
         return outcome
 
-    def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
+    def _reject_idle_operator(self, outcome: OperatorRun) -> None:
         reject_idle_operator(self.runner.name, outcome)
 
     def go(
@@ -163,45 +154,21 @@ class OperatorHunt:
         on_progress: Callable[[], None] = lambda: None,
     ) -> OperatorHuntResult:
         """Run plans until ``findings`` different violations are found or the budget is spent."""
-        began = time.perf_counter()
-        last: tuple[OperatorPlan, OperatorRun] | None = None
-        found: list[OperatorCounterexample] = []
-        known: set[str] = set()
-        differs, interrupted = "", False
-        try:
-            for plan, given in self._plans(seed):
-                outcome = self.judged(plan, given)
-                self.note_attempt(plan, given)
-                plan = evolve(plan, faults=outcome.faults)
-                last = plan, outcome
-                for name in outcome.cluster.broken:
-                    if len(found) < findings and (
-                        new := normalized_evidence(outcome, name) - known
-                    ):
-                        if self._heals(plan, name, new):
-                            continue
-                        last = self._record(plan, outcome, name, new, found)
-                        known |= new | normalized_evidence(last[1], name)
-                on_progress()
-                if len(found) >= findings or self._is_spent(budget, began):
-                    break
-                if self.screening.lacks_webhook:  # later findings would not be the operator's
-                    break
-            if last is not None:
-                differs = self.check_repeatable(*last)
-        except KeyboardInterrupt:
-            interrupted = True
+        loop = SearchLoop(evolve(budget, of_cpu=False), findings)  # another process does the work
+        strategy = self._strategy(loop, seed)
+        loop.run(strategy, on_progress)
+        found = strategy.found
         return OperatorHuntResult(
             found[0] if found else None,
             self.runs,
             self.steps,
-            time.perf_counter() - began,
-            differs,
-            interrupted,
+            loop.seconds,
+            strategy.differs,
+            loop.is_interrupted,
             tuple(found[1:]),
             self.undecided,
             tuple(self.refused),
-            not self._has_effects and not interrupted,
+            not self._has_effects and not loop.is_interrupted,
             self._first.cluster.never_found if self._first else (),
             (*self.screening.doubts, *(() if found else self._shortfall())),
             self._coverage(),
@@ -209,6 +176,9 @@ class OperatorHunt:
             unanswered=tuple(self.unanswered),
             missing_rules=frozenset(self.missing_rules),
         )
+
+    def _strategy(self, loop: SearchLoop, seed: int) -> OperatorStrategy:
+        return OperatorStrategy(self, loop, seed)
 
     def _shortfall(self) -> Iterator[str]:
         """Yield why the runs so far are too few for a pass."""
@@ -232,42 +202,38 @@ class OperatorHunt:
             untested=tuple(f"a user {each.words}: {why}" for each, why in untested.items()),
         )
 
-    def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:
-        """Return whether the symptoms go away with time, for example at a periodic resync."""
-        if name not in _RESYNC_FIXABLE_INVARIANTS or not isinstance(self.runner, PythonRunner):
-            return False
-        patient = evolve(self.runner, patience=RESYNC_GRACE_S)
-        outcome = patient.run(self.config, plan.operations, FaultSchedule(plan.seed, plan.faults))
+    def run_patiently(self, plan: OperatorPlan) -> OperatorRun | None:
+        """Run and judge a plan with time for a resync. Return None if either is impossible."""
+        if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
+            return None
+        outcome = runner.run(self.config, plan.operations, FaultSchedule(plan.seed, plan.faults))
         self.runs += 1
         self.steps += len(outcome.cluster.session.run.actions)
-        if not self.oracle.judge(plan, outcome):
-            return False
-        return name not in outcome.cluster.broken or not symptoms & normalized_evidence(
-            outcome, name
-        )
+        return outcome if self.oracle.judge(plan, outcome) else None
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
         return first_difference(outcome, self.run(plan, plan.faults))
 
-    def _is_spent(self, budget: Budget, began: float) -> bool:
+    def is_spent(self, loop: SearchLoop) -> bool:
         """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
-        if budget.seconds is not None and time.perf_counter() - began > budget.seconds:
+        if loop.is_out_of_time:
             return True
-        if not self._has_done_enough(budget):
+        if not self._is_over_budget(loop.budget):
             return False
         return not (self._may_pass() and any(self._order.omissions()))
 
     def _may_pass(self) -> bool:
         return self._has_effects and not (self.undecided or self.screening.doubts)
 
-    def _has_done_enough(self, budget: Budget) -> bool:
+    def _is_over_budget(self, budget: Budget) -> bool:
         return budget.steps is not None and self.steps > budget.steps
 
     # -- What the runs have tested ----------------------------------------------------------------
 
-    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
-        return self._order.attempts(seed)
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
+        """Yield the plans that a search runs, in order."""
+        yield from self._order.attempts(seed)
 
     def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
         """Count a run of the search. Without faults, also note what keeps it from being a pass."""
@@ -278,44 +244,3 @@ class OperatorHunt:
         is_first = not self._order.single_faults
         self._order.note_fault_free(plan)
         self.screening.note_doubts(plan, is_first=is_first)
-
-    # -- Shrinking --------------------------------------------------------------------------------
-
-    def _record(
-        self,
-        plan: OperatorPlan,
-        outcome: OperatorRun,
-        name: str,
-        symptoms: set[str],
-        found: list[OperatorCounterexample],
-    ) -> tuple[OperatorPlan, OperatorRun]:
-        """Shrink a violation and add it to ``found``. On Ctrl-C, add the smallest run so far."""
-        try:
-            for smaller in self._shrink(plan, name, symptoms):
-                plan, outcome = smaller
-        finally:
-            found.append(self._counterexample(plan, outcome, name))
-        return plan, outcome
-
-    def _counterexample(
-        self, plan: OperatorPlan, outcome: OperatorRun, name: str
-    ) -> OperatorCounterexample:
-        """Return the run's violation of an invariant, with a trace that carries its plan."""
-        trace = attach_plan(outcome.cluster.trace(name), plan, self.runner.name)
-        return OperatorCounterexample(plan, outcome, trace)
-
-    def _shrink(
-        self, plan: OperatorPlan, name: str, symptoms: set[str]
-    ) -> Iterator[tuple[OperatorPlan, OperatorRun]]:
-        """Yield ever simpler runs that violate the invariant with one of the same symptoms."""
-        run_limit, tried = self.runs + MAX_SHRINK_RUNS, {plan}
-        candidates = shrink_candidates(plan)
-        while self.runs < run_limit and (simpler := next(candidates, None)) is not None:
-            if simpler in tried:
-                continue
-            tried.add(simpler)
-            outcome = self.judged(simpler, simpler.faults)
-            if name in outcome.cluster.broken and symptoms & normalized_evidence(outcome, name):
-                plan = evolve(simpler, faults=outcome.faults)
-                candidates = shrink_candidates(plan)
-                yield plan, outcome

@@ -22,9 +22,9 @@ from wavetank.programs.serve.fault_schedule import FaultSchedule, InjectedFault
 class OperatorRun:
     """The result of one operator run.
 
-    - ``tank``: the cluster in its final state, with the trace.
-    - ``errands``: the user operations.
-    - ``oddities``: the injected faults.
+    - ``cluster``: the cluster in its final state, with the trace.
+    - ``operations``: the user operations.
+    - ``faults``: the injected faults.
     - ``log``: every request and watch delivery.
     - ``said``: the warnings that the operator logged.
     - ``ended``: one reason for each time the operator exited on its own.
@@ -53,6 +53,18 @@ class OperatorRunner(Protocol):
     @property
     def name(self) -> str:
         """The operator's name in messages and traces."""
+
+    @property
+    def supports_failover(self) -> bool:
+        """Whether it can start a second replica, which takes over the leader's Lease."""
+        return True
+
+    def with_patience(self, seconds: float) -> OperatorRunner | None:
+        """Return a runner that waits this much longer after the faults stop, or None if it cannot.
+
+        A hunt uses it to see whether a periodic resync repairs a wrong final state.
+        """
+        return None
 
     def run(
         self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule

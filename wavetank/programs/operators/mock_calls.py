@@ -18,6 +18,7 @@ from attrs import evolve
 from wavetank.core.extensions.validation import error_location, relative_filename
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.invariants.served.final_state import StateEntries, mock_entries
+from wavetank.invariants.statements import Symptom, attach_symptom, copy_facts
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import UseMock
 from wavetank.programs.operators.exec_streams import (
@@ -165,7 +166,8 @@ class MockCalls:
             try:
                 answer = next(filter(None, (self._ask(kind, each, call) for each in mocks)), None)
             except AssertionError as error:
-                cluster.session.act(UseMock(f"{verb}s {what}", failure=self._conceal(str(error))))
+                assertion = copy_facts(self._conceal(str(error)), error.args[0])
+                cluster.session.act(UseMock(f"{verb}s {what}", failure=assertion))
                 answer = error_response(500, "an assertion in the mock has failed")
             if answer is None:
                 cluster.note_refusal(f"{verb} {what}")
@@ -197,7 +199,8 @@ class MockCalls:
         except (Exception, SystemExit) as error:
             at = error_location(error.__traceback__) or _mock_source_location(mock)
             if isinstance(error, AssertionError):
-                raise AssertionError(f"{at}: {error}".removesuffix(": ")) from None
+                message = f"{at}: {error}".removesuffix(": ")
+                raise AssertionError(attach_symptom(message, Symptom(location=at))) from None
             raise BadInput(f"{at}: the mock raises {type(error).__name__}: {error}") from None
         try:
             self._compared = _to_comparable_json(self.state)

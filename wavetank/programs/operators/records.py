@@ -14,6 +14,7 @@ from wavetank.invariants.served.operators import (
     CreatedByUid,
     record_creation,
 )
+from wavetank.invariants.statements import Symptom
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.kind_table import Kind
@@ -62,6 +63,7 @@ class RunRecords:
     - ``failures``: its rejected requests and the errors in its log.
     - ``rejected``: the user operations that the API server rejected, with its status and message.
     - ``errors``: the exceptions that it logged.
+    - ``last_exception``: the type and location of the last of them, or None.
     - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
       attempt.
     - ``start_up_objects``: the names of the objects that it wrote before there was any resource.
@@ -87,6 +89,7 @@ class RunRecords:
         self.crash_points: list[tuple[str, int]] = []
         self.last_effect: float | None = None
         self.errors: list[str] = []
+        self.last_exception: Symptom | None = None
         self.refused: dict[str, float] = {}
         self.start_up_objects: set[str] = set()
         self.leases: dict[str, int] = {}
@@ -109,8 +112,9 @@ class RunRecords:
         """Add a timestamped event to the report."""
         self.story.append((self.clock(), words))
 
-    def note_error(self, error: str) -> None:
-        """Record an exception of the operator."""
+    def note_error(self, error: str, exception: str = "", location: str = "") -> None:
+        """Record an exception of the operator: its description, type and place in the source."""
+        self.last_exception = Symptom(exception=exception, location=location)
         self.errors.append(error)
         self.tell(f"the operator raises {error}")
 

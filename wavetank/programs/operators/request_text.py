@@ -87,6 +87,12 @@ def describe_target(request: IncomingRequest, rows: Mapping[str, Kind]) -> str:
     return f"{f'{parts[2]} of ' if len(parts) > 2 else ''}{kind} {namespace}{name}".rstrip("/ ")
 
 
+def resource_of(request: IncomingRequest) -> str:
+    """Return the resource of a request as RBAC names it: ``pods`` or ``pods/status``."""
+    parts = _parse_api_path(request)[2]
+    return "/".join(parts[:1] + parts[2:3])
+
+
 def describe_error(path: str, code: int, message: object) -> str:
     """Describe a response: ``HTTP 403: ...``. What might quote a Secret's value is left out."""
     text = " ".join(str(message or "").split())

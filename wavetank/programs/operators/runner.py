@@ -15,7 +15,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.fork_server import ForkServer
@@ -57,10 +57,16 @@ class PythonRunner:
     patience: float = 0
     old_program: OperatorProgram | None = None
 
+    supports_failover = False
+
     @property
     def name(self) -> str:
         """The operator's file or module."""
         return self.program.name
+
+    def with_patience(self, seconds: float) -> PythonRunner:
+        """Return a runner whose runs go on for this much longer after the faults stop."""
+        return evolve(self, patience=seconds)
 
     def run(
         self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule
@@ -69,9 +75,25 @@ class PythonRunner:
         return run_operator(self.program, config, operations, fate, self.patience, self.old_program)
 
 
+class _BasicRunner(OperatorRunner):
+    """Gives a runner that has only ``name`` and ``run`` the defaults of the other members."""
+
+    def __init__(self, runner: Any) -> None:
+        self._runner: OperatorRunner = runner
+
+    @property
+    def name(self) -> str:
+        return self._runner.name
+
+    def run(self, *arguments: Any, **keywords: Any) -> OperatorRun:
+        return self._runner.run(*arguments, **keywords)
+
+
 def as_operator_runner(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
     """Return the runner of a Python operator, or the given runner."""
-    return PythonRunner(program) if isinstance(program, OperatorProgram) else program
+    if isinstance(program, OperatorProgram):
+        return PythonRunner(program)
+    return program if hasattr(program, "with_patience") else _BasicRunner(program)
 
 
 def run_operator(
@@ -166,14 +188,14 @@ class _Supervisor:
                 self._receive(number, data)
             case "close", number if number in self._connections:
                 self._connections.pop(number).is_closed = True
-            case "log", message, is_error, raised:
+            case "log", message, is_error, raised, origin:
                 message, raised = self._simulation.conceal([message, raised])
                 if len(self.warnings) < MAX_WARNINGS:
                     self.warnings.append(f"{message} {raised}".rstrip())
                 if raised or is_error:
                     self._simulation.failures.note_error(f"{message} {raised}")
                 if raised:
-                    self._simulation.note_error(raised)
+                    self._simulation.note_error(raised, *origin)
                 elif is_error:
                     self._simulation.tell(f"the operator logs an error: {message}")
             case "connect", number, host, port:

@@ -1,37 +1,13 @@
-"""Simpler variants of an operator run, and the symptoms by which two violations are told apart."""
+"""Simpler variants of an operator run."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.serve.fault_schedule import FAULT_TYPES, USER_CATEGORY, InjectedFault
-
-_NAMES_AND_NUMBERS = re.compile(
-    r"(?<=[a-z] )[\w.*-]+/[\w.*-]+|\d+|\bonce\b|\btimes\b|(?<= is )[\[{].*"
-)
-_SOURCE_LOCATION_SUFFIX = re.compile(r"\(\S+:\d+\)$")
-
-
-def normalized_evidence(outcome: OperatorRun, invariant: str) -> set[str]:
-    """Return the evidence of a violation without object names and numbers.
-
-    If the operator does not converge, the cause is usually the exception that it keeps raising.
-    """
-    lines = outcome.cluster.evidence(invariant)
-    if invariant == "operator_eventually_stops_writing" and outcome.cluster.errors:
-        error = outcome.cluster.errors[-1]
-        return {
-            (
-                f"{invariant}: {error.partition(':')[0]} "
-                f"{' '.join(_SOURCE_LOCATION_SUFFIX.findall(error))}"
-            )
-        }
-    return {f"{invariant}: {' '.join(_NAMES_AND_NUMBERS.sub('', line).split())}" for line in lines}
 
 
 def shrink_candidates(plan: OperatorPlan) -> Iterator[OperatorPlan]:

@@ -5,18 +5,17 @@ On a fixed cluster it also plays timelines (``timeline_runs.py``).
 A hunt is deterministic: the same seed produces the same runs in the same order. A time budget only
 decides where the runs, and shrinking, stop. Counterexamples are shrunk and returned as traces. An
 interrupt (Ctrl-C) ends the hunt and keeps the results so far.
+
+This is the model's strategy for ``loop.py``. Its runs come from ``model_runs.py``, and are shrunk
+by ``run_shrinker.py``.
 """
 
 from __future__ import annotations
 
-import gc
-import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack
-from functools import lru_cache, partial
-from itertools import chain
-from math import inf
+from functools import lru_cache
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -26,12 +25,10 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect
 from wavetank.core.proofs.refinement import (
     RefinementCoverage,
-    count_run_coverage,
     is_refinement,
     pop_refinement_coverage,
 )
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
     HANG_TIMEOUT,
     KNOWN_HANG_TIMEOUT,
@@ -43,28 +40,25 @@ from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.plurals import format_count
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Model
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
+from wavetank.search.causes import Cause, find_symptoms
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
 from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverage, record_coverage
-from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioInterleaver
+from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
+from wavetank.search.hunts.model_runs import ModelRuns
+from wavetank.search.hunts.run_shrinker import RunShrinker
 from wavetank.search.walks.corpus import Corpus, corpus_key, encode_actions, merge_corpora
-from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
-from wavetank.search.walks.random_walk import generate_episodes
+from wavetank.search.walks.multi_config_walk import MultiConfigWalk
 
 if TYPE_CHECKING:
-    from wavetank.core.conditions.recording import CoverageRecording
-    from wavetank.search.hunts.scenario_runs import ScenarioPlan, ScenarioRuns
+    from wavetank.search.hunts.scenario_runs import ScenarioPlan
     from wavetank.search.hunts.timeline_runs import TimelineRuns
     from wavetank.search.timelines.search import TimelineCoverage
-
-INITIAL_WALK_STEPS = 250
-"""Steps of random walks in the main configuration before a hunt turns to scenarios."""
 
 MAX_WALK_STATES_WITH_SCENARIOS = 1000
 """Limit on the states that random walks store when most steps go to scenarios.
@@ -72,35 +66,8 @@ MAX_WALK_STATES_WITH_SCENARIOS = 1000
 Such walks resume from few of their states, and would keep growing for a long time.
 """
 
-STEPS_PER_FULL_GC = 50_000
-"""Steps between full garbage collections.
-
-The command line raises the collector's threshold so far that it never examines old objects, such as
-the rules of clusters that are no longer in use.
-"""
-
-MAX_EMPTY_RUNS = 200
-"""Runs after which a hunt that has not taken any step ends, whatever its budget."""
-
-EXTRA_RECOVERY_PHASE_STEPS = 4000
-"""Number of initial steps during which a hunt runs twice the usual share of recovery phases."""
-
-MAX_SHORTENING_STEPS = 10_000
-SHORTENING_STEPS_PER_ACTION = 500
-MAX_SHORTENING_SHRINKS = 6
-"""Limits on the search for a shorter counterexample of the same invariant after shrinking: total
-steps, steps per action of the shrunk trace, and further counterexamples to shrink.
-"""
-
 CORPUS_REPORT_SECONDS = 30.0
 """Seconds between reports of new corpus entries."""
-
-MIN_SHRINK_SECONDS = 3.0
-MIN_CANONICALIZE_SECONDS = 1.0
-"""Minimum seconds for shrinking and for canonicalizing, even if the budget is already spent."""
-
-MAX_HANG_SHRINK_SECONDS = 8.0
-"""Maximum seconds to shrink a run that ends in a hanging step; each attempt takes seconds."""
 
 
 @frozen
@@ -143,6 +110,7 @@ class HuntResult:
     - ``timelines``: what the systematic search covered, if the hunt had one.
     - ``scenarios``: the seeds and combinations that it played, if it searched scenarios.
     - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
+    - ``trace_causes``: for each trace, its cause if findings were sampled and had to be grouped.
     """
 
     model: str
@@ -171,6 +139,7 @@ class HuntResult:
     timelines: TimelineCoverage | None = None
     scenarios: ScenarioCoverage | None = None
     reached: tuple[str, ...] = ()
+    trace_causes: tuple[Cause | None, ...] = ()
 
     @property
     def why_untested(self) -> str:
@@ -197,8 +166,10 @@ class HuntResult:
     def causes(self) -> tuple[FindingGroup, ...]:
         """The traces with their variants and counts."""
         counts = self.counts or (("", 1),) * len(self.traces)
+        causes = self.trace_causes or (None,) * len(self.traces)
         return tuple(
-            FindingGroup(trace, *count) for trace, count in zip(self.traces, counts, strict=True)
+            FindingGroup(trace, *count, cause)
+            for trace, count, cause in zip(self.traces, counts, causes, strict=True)
         )
 
     @property
@@ -267,17 +238,24 @@ def hunt(
     """
     options = ground or HuntOptions()
     with put_back(defect), hang_watchdog(), ExitStack() as stack:
-        search = _HuntState(model, options, budget, seed, defect, on_progress)
+        loop = SearchLoop(budget, findings_max, samples)
+
+        def report(**updates: Any) -> None:
+            on_progress(HuntProgress(runs.episodes, runs.steps, loop.seconds, **updates))
+
+        runs: ModelRuns = ModelRuns(model, options, loop, report)
         if options.coverage:
-            search.probes = stack.enter_context(record_coverage(model))
+            runs.probes = stack.enter_context(record_coverage(model))
         if options.scenarios is not None:
             from wavetank.search.hunts.scenario_runs import ScenarioRuns
 
-            search.scenarios = ScenarioRuns(options.scenarios, stack, search.probes)
+            runs.scenarios = ScenarioRuns(options.scenarios, stack, runs.probes)
             checker = _shared_checker(IdentityKey(model), tuple(map(IdentityKey, invariants)))
         else:
             checker = Checker.of(model, invariants)
-        return search.go(config, checker, findings_max, samples)
+        strategy = _ModelStrategy(runs, config, checker, seed, defect)
+        loop.run(strategy)
+        return strategy.result()
 
 
 @lru_cache(1)
@@ -288,345 +266,160 @@ def _shared_checker(
     return Checker.of(model.it, [each.it for each in invariants])
 
 
-class _HuntState:
-    """Mutable state of one hunt."""
+@frozen
+class _FailedRun:
+    """A ``run`` as it was found, and the ``trace`` and ``cause`` of its simplest form so far."""
+
+    run: Run[Any]
+    trace: Trace | None = None
+    cause: Cause | None = None
+
+
+class _ModelStrategy(SearchStrategy[_FailedRun]):
+    """The search of a model. Its runs are deterministic, so none has to be repeated.
+
+    The loop counts violations by invariant. Those of one invariant are told apart once they are
+    shrunk, because only then do their actions show what they need.
+    """
 
     def __init__(
-        self,
-        model: Model[Any],
-        ground: HuntOptions,
-        budget: Budget,
-        seed: int,
-        defect: Defect | None,
-        on_progress: Callable[[HuntProgress], None],
+        self, runs: ModelRuns, config: Any, checker: Checker[Any], seed: int, defect: Defect | None
     ) -> None:
-        self.model, self.ground, self.budget = model, ground, budget
-        self.seed, self.defect, self.on_progress = seed, defect, on_progress
-        self.clock = time.process_time if budget.of_cpu else time.monotonic
-        self.began = self.clock()
-        self.episodes = self.steps = 0
-        self.kinds: Counter[str] = Counter()
-        self.causes: tuple[FindingGroup, ...] = ()
-        self.learned: Corpus = {}
-        self.broken: Counter[str] = Counter()
-        self.reached: dict[Invariant, bool] = {}
-        self.possible: dict[int, tuple[Any, tuple[Invariant, ...]]] = {}
-        self.found_after: tuple[int, float] | None = None
-        self.interrupted = self.is_applicable = False
-        self.long: list[str] = []
-        self.probes: CoverageRecording | None = None
-        self.scenarios: ScenarioRuns | None = None
-        self.timeline: Run[Any] | None = None
-
-    @property
-    def seconds(self) -> float:
-        return self.clock() - self.began
-
-    def spent(self) -> bool:
-        seconds, steps = self.budget.seconds, self.budget.steps
-        if not self.steps and self.episodes >= MAX_EMPTY_RUNS:
-            return True
-        return (seconds is not None and self.seconds >= seconds) or (
-            steps is not None and self.steps >= steps
-        )
-
-    def left(self) -> Budget:
-        seconds, steps = self.budget.seconds, self.budget.steps
-        return Budget(seconds and seconds - self.seconds, steps and steps - self.steps)
-
-    def go(self, config: Any, checker: Checker[Any], findings_max: int, samples: int) -> HuntResult:
-        """Run episodes and return the result, even after an interrupt."""
-        invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
-        configs = (config, *ground.variants)
-        small_steps = small_steps_checked()
-        kept = None if ground.scenarios is None else MAX_WALK_STATES_WITH_SCENARIOS
+        self._runs, self._loop, self._options = runs, runs.loop, runs.options
+        self._config, self._checker, self._seed, self._defect = config, checker, seed, defect
+        self._shrinker = RunShrinker(runs, seed)
+        self._groups: tuple[FindingGroup, ...] = ()
+        self._learned: Corpus = {}
+        self._failing_paths: Corpus = {}
+        self._found_after: tuple[int, float] | None = None
+        self._has_hung = False
+        self._earlier_small_steps = small_steps_checked()
         pop_refinement_coverage()  # discard the counts of earlier work in this process
-        try:
-            for _ in range(findings_max):
-                walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus, kept)
-                violated = self._until_broken(
-                    self._runs(checker, config, walks, random), walks, samples
-                )
-                if (
-                    violated is None
-                    or violated is NO_STEP_HANGS
-                    or self.interrupted
-                    or self.spent()
-                ):
-                    break
-                checker = Checker.of(
-                    self.model, [i for i in checker.invariants if i is not violated]
-                )
-        except KeyboardInterrupt:
-            self.interrupted = True
-        return HuntResult(
-            model=self.model.name,
-            seed=self.seed,
-            budget=self.budget,
-            defect=None if self.defect is None else self.defect.id,
-            episodes=self.episodes,
-            steps=self.steps,
-            seconds=self.seconds,
-            invariants=invariants,
-            traces=tuple(cause.trace for cause in self.causes),
-            counts=tuple((cause.variant, cause.times) for cause in self.causes),
-            unreached=tuple(inv.name for inv, reached in self.reached.items() if not reached),
-            reached=tuple(inv.name for inv, reached in self.reached.items() if reached),
-            kinds=dict(self.kinds),
-            found_after=self.found_after,
-            interrupted=self.interrupted,
-            long=tuple(self.long),
-            learned=self.learned,
-            refinement=pop_refinement_coverage(),
-            small_steps=small_steps_checked() - small_steps,
-            conditions=None if self.probes is None else ReachedCoverageGoals.of(self.probes),
-            is_applicable=self.is_applicable,
-            timelines=None if ground.timelines is None else ground.timelines.coverage(),
-            scenarios=None if self.scenarios is None else self.scenarios.coverage(),
-        )
 
-    def _runs(
-        self, checker: Checker[Any], config: Any, walks: MultiConfigWalk[Any], random: Random
-    ) -> Iterator[Run[Any]]:
-        plan, driver = self.ground.scenarios, self.ground.driver
-        if driver != RANDOM_WALK_DRIVER:
-            drive = DRIVERS[driver]
-            if driver in MACHINE_DRIVERS and plan is not None and self.scenarios is not None:
-                runs = self.scenarios.runs(checker, random)
-                drive = partial(
-                    MACHINE_DRIVERS[driver], turns=ScenarioInterleaver(runs, plan.walk_share)
-                )
-            yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
-            return
-        if self.ground.timelines is not None:
-            yield from self._walks(self.ground.first(checker), self.steps)
-            walk_runs = self._walks(iter(walks), 0)
-            yield from self._timelines(self.ground.timelines, checker, config, walk_runs)
-            return
-        if plan is None or self.scenarios is None:
-            yield from self._walks(chain(self.ground.first(checker), walks), self.steps)
-            return
-        if not plan.part:
-            opening = MultiConfigWalk(checker, (config,), random)
-            until = self.steps + INITIAL_WALK_STEPS
-            for run in self._walks(iter(opening), 0):
-                yield run
-                if self.steps >= until:
-                    break
-        walk_runs, owed = self._walks(iter(walks), 0), 0.0
-        for run in self.scenarios.runs(checker, random, self.reached.get):
-            before = self.steps
-            self.count(run)
-            self._tick_off(run)
-            yield run
-            share = self.scenarios.walk_share
-            owed += (self.steps - before) * share / (1 - share)
-            while owed > 0:
-                before = self.steps
-                yield next(walk_runs)
-                owed -= max(self.steps - before, 1)
-        if self.budget.steps is not None or not plan.has_slice:
-            yield from walk_runs
-
-    def _timelines(
-        self, search: TimelineRuns, checker: Checker[Any], config: Any, walks: Iterator[Run[Any]]
-    ) -> Iterator[Run[Any]]:
-        """Yield timelines, and the walks that are due after each. Steps decide, not the clock."""
-        from wavetank.search.hunts.timeline_runs import (
-            INITIAL_TIMELINE_STEPS,
-            MAX_TIMELINE_STEP_SHARE,
-        )
-
-        most_steps = MAX_TIMELINE_STEP_SHARE * (self.budget.steps or inf)
-        most_seconds, began = MAX_TIMELINE_STEP_SHARE * (self.budget.seconds or inf), self.seconds
-
-        def is_too_long(steps: int) -> bool:
-            now = self.seconds
-            return steps >= most_steps or now - began >= most_seconds or self.spent()
-
-        owed = 0.0
-        self._tick_off(Run(self.model, config, checker))
-        for run in search.runs(checker, config, is_too_long):
-            before, self.timeline = self.steps, run
-            self.count(run)
-            self._tick_off(run)
-            yield run
-            owed += (self.steps - before) * (
-                1 / MAX_TIMELINE_STEP_SHARE - 1 if search.is_at_singles else 1
+    def trials(self) -> Generator[Iterable[Violation[_FailedRun]], None, None]:
+        """Start anew without an invariant once it has been violated often enough."""
+        checker, options, random = self._checker, self._options, Random(self._seed)
+        configs = (self._config, *options.variants)
+        kept = None if options.scenarios is None else MAX_WALK_STATES_WITH_SCENARIOS
+        while True:
+            walks = MultiConfigWalk(checker, configs, random, options.swarm, options.corpus, kept)
+            runs = self._runs.generate(checker, self._config, walks, random)
+            if (violated := (yield from self._until_known(runs, walks))) is None:
+                return
+            checker = Checker.of(
+                checker.model, [i for i in checker.invariants if i is not violated]
             )
-            is_opening = search.is_at_singles and search.steps < min(
-                INITIAL_TIMELINE_STEPS, most_steps
-            )
-            while owed > 0 and not is_opening:
-                before = self.steps
-                yield next(walks)
-                owed -= max(self.steps - before, 1)
-            began = self.seconds
-        yield from walks
 
-    def _walks(self, runs: Iterator[Run[Any]], steps: int) -> Iterator[Run[Any]]:
-        """Count the runs of walks that have taken ``steps`` so far, and give some a recovery."""
-        recovery_steps, share = 0, strategy_mix_of(self.model).recovery_share
-        for run in runs:
-            self.count(run)
-            steps += len(run.actions) - run.inherited
-            is_due = recovery_steps <= share * (steps + min(steps, EXTRA_RECOVERY_PHASE_STEPS))
-            if is_due and not run.findings and run.recovery is None:
-                run.settle()
-                recovery_steps += len(run.recovery.actions) if run.recovery else 0
-            self._tick_off(run)
-            yield run
-
-    def _until_broken(
-        self, runs: Iterator[Run[Any]], walks: MultiConfigWalk[Any], samples: int
-    ) -> Invariant | None:
-        """Return the first invariant violated ``samples`` times, or None if the budget ends
-        first.
-        """
-        last_report = self.seconds
-        corpus: Corpus = {}
+    def _until_known(
+        self, runs: Iterator[Run[Any]], walks: MultiConfigWalk[Any]
+    ) -> Generator[Iterable[Violation[_FailedRun]], None, Invariant | None]:
+        """Yield the violation of each run. Return the first invariant that has enough samples."""
+        loop, last_report = self._loop, self._loop.seconds
+        self._failing_paths = {}
         try:
             for run in runs:
                 # Built-in checks run with every step and cannot be removed, so they can recur.
-                if (
-                    run.findings
-                    and self.broken[(violated := run.findings[0].invariant).name] < samples
+                if run.findings and not loop.is_known(
+                    cause := Cause((violated := run.findings[0].invariant).name)
                 ):
-                    self.broken[violated.name] += 1
-                    if self.ground.corpus is not None:
-                        entry = {violated.name: [encode_actions(self.model, run.actions)]}
-                        corpus = merge_corpora(corpus, {corpus_key(self.model, run.config): entry})
-                    is_walk = self.ground.driver == RANDOM_WALK_DRIVER and run is not self.timeline
-                    is_easy = is_walk and self.steps < MAX_SHORTENING_STEPS
-                    self._keep(run, polished=samples == 1 and is_easy and self.ground.polishes)
-                    if self.broken[violated.name] == samples or violated is NO_STEP_HANGS:
+                    self._note_violation(run)
+                    yield (Violation(frozenset((cause,)), _FailedRun(run)),)
+                    if loop.is_known(cause):
                         return violated
-                if self.spent() or self.interrupted:
-                    break
-                if self.seconds > last_report + CORPUS_REPORT_SECONDS:
-                    last_report = self.seconds
-                    self._learn(walks, corpus)
+                else:
+                    yield ()
+                if loop.seconds > last_report + CORPUS_REPORT_SECONDS:
+                    last_report = loop.seconds
+                    self._report_corpus(walks)
             return None
         finally:
-            self._learn(walks, corpus)
+            self._report_corpus(walks)
 
-    def _learn(self, walks: MultiConfigWalk[Any], corpus: Corpus) -> None:
-        if self.ground.corpus is not None:
-            self.learned = merge_corpora(merge_corpora(self.learned, walks.learned()), corpus)
-            self._tell(learned=self.learned)
+    def _note_violation(self, run: Run[Any]) -> None:
+        invariant = run.findings[0].invariant
+        self._has_hung = invariant is NO_STEP_HANGS
+        self._found_after = self._found_after or (self._runs.steps, self._loop.seconds)
+        if self._options.corpus is not None:
+            entry = {invariant.name: [encode_actions(run.model, run.actions)]}
+            self._failing_paths = merge_corpora(
+                self._failing_paths, {corpus_key(run.model, run.config): entry}
+            )
 
-    def _tell(self, **updates: Any) -> None:
-        self.on_progress(HuntProgress(self.episodes, self.steps, self.seconds, **updates))
+    def _report_corpus(self, walks: MultiConfigWalk[Any]) -> None:
+        if self._options.corpus is not None:
+            learned = merge_corpora(self._learned, walks.learned())
+            self._learned = merge_corpora(learned, self._failing_paths)
+            self._runs.report(learned=self._learned)
 
-    def _tick_off(self, run: Run[Any]) -> None:
-        """Record which of the coverage targets possible in the run's configuration it reached."""
-        if id(run.config) not in self.possible:
-            if len(self.possible) > len(self.ground.variants) + 1:
-                self.possible.popitem()  # evict a randomly generated configuration
-            start = Run(self.model, run.config, run.checker)
-            self.possible[id(run.config)] = run.config, start.readings.unreached
-        checked = run.checker.invariants  # a timeline may check only the user's
-        for target in self.possible[id(run.config)][1]:
-            if not self.reached.get(target):
-                self.reached[target] = target not in run.readings.unreached and target in checked
+    def has_done_enough(self, loop: SearchLoop) -> bool:
+        return self._has_hung or self._runs.spent()
 
-    def count(self, run: Run[Any], more: int = 0) -> None:
-        self.ground.on_run(run)
-        count_run_coverage(run.readings.ghosts)
-        self.is_applicable = self.is_applicable or run.checker.applies_to(run.state)
-        self.episodes += 1
-        fresh = run.actions[run.inherited :]
-        collections = self.steps // STEPS_PER_FULL_GC
-        self.steps += len(fresh) + more
-        if self.steps // STEPS_PER_FULL_GC > collections:
-            gc.collect()
-        for action in fresh:
-            self.kinds[self.model.name_of(action)] += 1
-        if self.episodes % 16 == 0 or more:
-            self._tell()
-
-    def _keep(self, run: Run[Any], *, polished: bool) -> None:
-        """Add a violation to the causes: shrunk, or as found if an interrupt aborts that."""
-        if self.found_after is None:
-            self.found_after = (self.steps, self.seconds)
-        invariant, raw = run.findings[0].invariant, None
-        hangs = invariant is NO_STEP_HANGS
-        driver = "random walk" if self.ground.driver == RANDOM_WALK_DRIVER else self.ground.driver
-        driver = "timeline" if run is self.timeline else driver
-        with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
+    def shrink(self, violation: Violation[_FailedRun]) -> Iterator[Violation[_FailedRun]]:
+        """Report the trace as it was found, so that it can be saved at once, and then shrink it."""
+        run = violation.example.run
+        with hang_watchdog(KNOWN_HANG_TIMEOUT if self._has_hung else HANG_TIMEOUT):
             try:
-                if self.ground.shrinks and not hangs:
-                    raw = build_trace(run, self.defect, driver, self.seed)
-                    self._tell(found=raw, is_raw=True)
-                best = self._shrink(run, polished=polished, hangs=hangs)
-                trace = build_trace(best, self.defect, driver, self.seed)
+                if self._options.shrinks and not self._has_hung:
+                    raw = self._trace(run, run)
+                    yield Violation(violation.causes, _FailedRun(run, raw))
+                    self._runs.report(found=raw, is_raw=True)
+                best = self._shrinker.shrink(run)
+                shrunk = _FailedRun(run, self._trace(best, run), self._cause(best))
             except KeyboardInterrupt:
-                self.interrupted = True
-                if invariant.name not in self.long:
-                    self.long.append(invariant.name)
-                trace = raw or build_trace(run, self.defect, driver, self.seed)
-        named = zip(self.ground.names, self.ground.variants, strict=False)
-        variant = next((name for name, config in named if config is run.config), "")
-        self.causes = group_by_cause((*self.causes, FindingGroup(trace, variant)))
-        if self.causes[-1].trace is trace:
-            self._tell(found=trace)
+                self._shrinker.unfinished[run.findings[0].invariant.name] = None
+                raise
+        yield Violation(violation.causes, shrunk)
 
-    def _shrink(self, run: Run[Any], *, polished: bool, hangs: bool) -> Run[Any]:
-        """Return the simplest run with the same violation that is found in the time left."""
-        until = max(self.budget.seconds or inf, self.seconds + MIN_SHRINK_SECONDS)
-        if hangs:
-            until = min(until, self.seconds + MAX_HANG_SHRINK_SECONDS)
+    def _trace(self, run: Run[Any], original: Run[Any]) -> Trace:
+        return build_trace(run, self._defect, self._runs.driver_of(original), self._seed)
 
-        def enough() -> bool:
-            return self.seconds >= until or not self.ground.shrinks
+    def _cause(self, run: Run[Any]) -> Cause | None:
+        """Return a run's cause, which may take a replay, if there can be others to compare."""
+        if self._loop.samples == 1:
+            return None
+        finding = run.findings[0]
+        symptoms = find_symptoms(
+            finding, run.model, run.config, run.actions, needs_recovery=run.recovery is not None
+        )
+        return Cause(finding.invariant.name, symptoms[0])
 
-        def shrinking(length: int) -> None:
-            self._tell(doing=f"shrinking to {format_count(length, 'step')}")
+    def save(self, violation: Violation[_FailedRun]) -> None:
+        failed, options = violation.example, self._options
+        with hang_watchdog(KNOWN_HANG_TIMEOUT if self._has_hung else HANG_TIMEOUT):
+            trace = failed.trace or self._trace(failed.run, failed.run)
+        named = zip(options.names, options.variants, strict=False)
+        variant = next((name for name, config in named if config is failed.run.config), "")
+        new = FindingGroup(trace, variant, cause=failed.cause)
+        self._groups = group_by_cause((*self._groups, new))
+        if self._groups[-1].trace is trace:
+            self._runs.report(found=trace)
 
-        simple = run
-        if self.scenarios is not None and not hangs:
-            try:
-                simple = self.scenarios.simplified(run, enough)
-            except KeyboardInterrupt:
-                self.interrupted, until = True, 0
-        polished = polished and simple is run
-        shrunk = shrink(simple, on_progress=shrinking, enough=enough)
-        best, self.interrupted = shrunk.run, self.interrupted or shrunk.interrupted
-        if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
-            self.long.append(best.findings[0].invariant.name)
-        elif not hangs:  # these passes would hang for seconds again
-            best = self._polish(best, shrinking, enough) if polished else best
-            until = max(until, self.seconds + MIN_CANONICALIZE_SECONDS)
-            if not self.interrupted and not self.ground.keeps_config:
-                shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
-                best, self.interrupted = shrunk.run, shrunk.interrupted
-        return best
-
-    def _polish(
-        self, best: Run[Any], shrinking: Callable[[int], None], enough: Callable[[], bool]
-    ) -> Run[Any]:
-        """Return the shortest of a few counterexamples; shrinking cannot escape a local minimum.
-
-        The search is bounded in steps, so it is deterministic under a step budget. An interrupt or
-        the end of a time budget also stops it.
-        """
-        invariant = best.findings[0].invariant
-        checker = Checker.of(self.model, (invariant,))
-        steps, shrinks_left = 0, MAX_SHORTENING_SHRINKS
-        max_steps = min(MAX_SHORTENING_STEPS, SHORTENING_STEPS_PER_ACTION * len(best.actions))
-        try:
-            for run in generate_episodes(self.model, best.config, checker, Random(self.seed + 1)):
-                steps += len(run.actions) - run.inherited
-                if run.findings:
-                    shrinks_left -= 1
-                    shorter = shrink(run, enough=enough)
-                    if len(shorter.run.actions) < len(best.actions):
-                        best = shorter.run
-                        shrinking(len(best.actions))
-                    if shorter.interrupted:
-                        raise KeyboardInterrupt
-                if steps >= max_steps or not shrinks_left or enough():
-                    break
-        except KeyboardInterrupt:
-            self.interrupted = True
-        return best
+    def result(self) -> HuntResult:
+        """Return the statistics and findings so far."""
+        runs, loop, timelines = self._runs, self._loop, self._options.timelines
+        return HuntResult(
+            model=runs.model.name,
+            seed=self._seed,
+            budget=loop.budget,
+            defect=None if self._defect is None else self._defect.id,
+            episodes=runs.episodes,
+            steps=runs.steps,
+            seconds=loop.seconds,
+            invariants=self._checker.invariants,
+            traces=tuple(group.trace for group in self._groups),
+            counts=tuple((group.variant, group.times) for group in self._groups),
+            trace_causes=tuple(group.cause for group in self._groups),
+            unreached=tuple(inv.name for inv, reached in runs.reached.items() if not reached),
+            reached=tuple(inv.name for inv, reached in runs.reached.items() if reached),
+            kinds=dict(runs.kinds),
+            found_after=self._found_after,
+            interrupted=loop.is_interrupted,
+            long=tuple(self._shrinker.unfinished),
+            learned=self._learned,
+            refinement=pop_refinement_coverage(),
+            small_steps=small_steps_checked() - self._earlier_small_steps,
+            conditions=None if runs.probes is None else ReachedCoverageGoals.of(runs.probes),
+            is_applicable=runs.is_applicable,
+            timelines=None if timelines is None else timelines.coverage(),
+            scenarios=None if runs.scenarios is None else runs.scenarios.coverage(),
+        )

@@ -26,7 +26,8 @@ from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
 from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverage
-from wavetank.search.hunts.hunt import INITIAL_WALK_STEPS, HuntProgress, HuntResult
+from wavetank.search.hunts.hunt import HuntProgress, HuntResult
+from wavetank.search.hunts.model_runs import INITIAL_WALK_STEPS
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks import corpus
 from wavetank.search.walks.corpus import Corpus
@@ -275,12 +276,12 @@ def run_parallel_hunt(
         try:
             first = 0
             while not merged.is_over:
-                tasks = list(plan_task_round(whole, first, merged.done))
+                tasks = list(plan_task_round(whole, first, merged.exhausted))
                 if not tasks:
                     break
                 first += len(tasks)
                 tasks = [
-                    evolve(task, ways=merged.ways, until=until, scenarios=merged.scenarios)
+                    evolve(task, ways=merged.corpus, until=until, scenarios=merged.scenarios)
                     for task in tasks
                 ]
                 while tasks and not merged.is_over and (crew is None or starts_here):
@@ -306,8 +307,8 @@ def run_parallel_hunt(
                 merged.take(news)
             for number in sorted(merged.waiting):
                 merged.merge(number)
-            for found in merged.early:
-                merged.add(found.trace)
+            for found in merged.provisional:
+                merged.add(FindingGroup(load_trace(found.trace, TRACE_SOURCE)))
     return merged.result()
 
 
@@ -319,10 +320,10 @@ class _ResultMerger:
         self.on_progress = on_progress
         self.began = time.monotonic()
         self.waiting: dict[int, TaskResult] = {}
-        self.early: list[TaskFinding] = []
-        self.causes: tuple[FindingGroup, ...] = ()
-        self.broken: Counter[str] = Counter()
-        self.ways = whole.order.corpus or {}
+        self.provisional: list[TaskFinding] = []
+        self.groups: tuple[FindingGroup, ...] = ()
+        self.violations: Counter[str] = Counter()
+        self.corpus = whole.order.corpus or {}
         self.scenarios: ScenarioCoverage | None = None
         self.parts: list[HuntResult] = []
         self.found_after: tuple[int, float] | None = None
@@ -337,9 +338,9 @@ class _ResultMerger:
         return sum(part.steps for part in self.parts)
 
     @property
-    def done(self) -> tuple[str, ...]:
+    def exhausted(self) -> tuple[str, ...]:
         """The invariants that have been violated ``samples`` times."""
-        return tuple(name for name, n in self.broken.items() if n >= self.whole.order.samples)
+        return tuple(name for name, n in self.violations.items() if n >= self.whole.order.samples)
 
     @property
     def is_late(self) -> bool:
@@ -348,19 +349,19 @@ class _ResultMerger:
 
     @property
     def is_over(self) -> bool:
-        return len(self.done) >= self.whole.findings_max or self.is_late
+        return len(self.exhausted) >= self.whole.findings_max or self.is_late
 
     def take(self, news: TaskResult | TaskFinding | None) -> None:
         """Buffer a result until its turn, or report a finding at once so that it can be saved."""
         if isinstance(news, TaskFinding):
             if news.number >= len(self.parts) and news.number not in self.waiting:
-                remaining = (e for e in self.early if e.number != news.number or not e.is_raw)
-                self.early = [*remaining, news]
-                self._tell(found=load_trace(news.trace, TRACE_SOURCE))
+                remaining = (e for e in self.provisional if e.number != news.number or not e.is_raw)
+                self.provisional = [*remaining, news]
+                self._report(found=load_trace(news.trace, TRACE_SOURCE))
         elif news is not None:
             self.waiting[news.number] = news
-            self.early = [each for each in self.early if each.number != news.number]
-        self._tell()
+            self.provisional = [each for each in self.provisional if each.number != news.number]
+        self._report()
 
     def relay(self, now: HuntProgress) -> None:
         """Report the progress of a task that runs in this process, as part of the whole hunt."""
@@ -369,7 +370,7 @@ class _ResultMerger:
             evolve(now, episodes=runs, steps=self.steps + now.steps, seconds=self.seconds)
         )
 
-    def _tell(self, **updates: Any) -> None:
+    def _report(self, **updates: Any) -> None:
         results = (*self.parts, *(each.result for each in self.waiting.values()))
         runs, steps = sum(each.episodes for each in results), sum(each.steps for each in results)
         self.on_progress(HuntProgress(runs, steps, self.seconds, **updates))
@@ -377,7 +378,7 @@ class _ResultMerger:
     def merge(self, number: int) -> None:
         """Merge a task's result, if it has arrived and the finding limit is not yet reached."""
         part = self.waiting.pop(number, None)
-        if part is None or len(self.done) >= self.whole.findings_max:
+        if part is None or len(self.exhausted) >= self.whole.findings_max:
             return
         if part.traces and self.found_after is None:
             steps, _ = part.result.found_after or (0, 0.0)
@@ -385,19 +386,20 @@ class _ResultMerger:
         self.parts.append(evolve(part.result, learned={}, scenarios=None))
         if part.result.scenarios is not None:
             self.scenarios = part.result.scenarios.merged(self.scenarios)
-        self.ways = corpus.merge_corpora(self.ways, part.result.learned)
-        self._tell(learned=part.result.learned)
-        for text, (variant, times) in zip(part.traces, part.result.counts, strict=True):
-            self.add(text, variant, times)
+        self.corpus = corpus.merge_corpora(self.corpus, part.result.learned)
+        self._report(learned=part.result.learned)
+        traces = tuple(load_trace(text, TRACE_SOURCE) for text in part.traces)
+        for group in evolve(part.result, traces=traces).causes:
+            self.add(group)
 
-    def add(self, text: str, variant: str = "", times: int = 1) -> None:
-        """Record a trace, unless its invariant already has enough findings."""
-        trace = load_trace(text, TRACE_SOURCE)
-        if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
-            self.broken[trace.invariant] += times
-            self.causes = group_by_cause((*self.causes, FindingGroup(trace, variant, times)))
-            if self.causes[-1].trace is trace:
-                self._tell(found=trace)
+    def add(self, group: FindingGroup) -> None:
+        """Record findings, unless their invariant already has enough."""
+        trace = group.trace
+        if trace.invariant not in self.exhausted and len(self.exhausted) < self.whole.findings_max:
+            self.violations[trace.invariant] += group.times
+            self.groups = group_by_cause((*self.groups, group))
+            if self.groups[-1].trace is trace:
+                self._report(found=trace)
 
     def result(self) -> HuntResult:
         """Return everything merged so far as the result of a single hunt."""
@@ -415,8 +417,9 @@ class _ResultMerger:
             steps=self.steps,
             seconds=self.seconds,
             invariants=order.asked,
-            traces=tuple(cause.trace for cause in self.causes),
-            counts=tuple((cause.variant, cause.times) for cause in self.causes),
+            traces=tuple(group.trace for group in self.groups),
+            counts=tuple((group.variant, group.times) for group in self.groups),
+            trace_causes=tuple(group.cause for group in self.groups),
             unreached=tuple(name for name in missed if name not in reached),
             reached=tuple(reached),
             unchanged=tuple(n for n in fields if all(n in part.unchanged for part in parts)),

@@ -16,10 +16,12 @@ from attrs import evolve
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.search.causes import Cause
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.snapshots import snapshot_cases
 from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
+from wavetank.search.shrinker import shrink_greedily
 
 _REQUIRED_RECIPE_KEYS = ("subject", "variant", "template", "seed", "manifests")
 """The entries of a recipe that say which family of clusters it belongs to."""
@@ -41,28 +43,20 @@ def shrink_to_minimal_outcome(
 
     The same invariant is violated with the same verdict. ``enough`` ends the attempts early.
     """
-    best, invariant = failed, failed.run.findings[0].invariant
+    cause, invariant = _cause_of(failed.run), failed.run.findings[0].invariant
     search = ScenarioSearch(Checker.of(failed.run.model, (invariant,)), Random(0), adapt=adapt)
-    tried: set[str] = set()
-    while True:
-        for candidate, change in simpler_scenarios(best.scenario):
-            if enough():
-                return best
-            if change not in tried:
-                tried.add(change)
-                outcome = search.play(candidate)
-                if outcome is not None and _failure_signature(outcome.run) == _failure_signature(
-                    failed.run
-                ):
-                    best = outcome
-                    break
-        else:
-            return best
+
+    def reproduce(scenario: Scenario) -> ScenarioOutcome | None:
+        outcome = search.play(scenario)
+        return outcome if outcome is not None and _cause_of(outcome.run) == cause else None
+
+    simpler = shrink_greedily(failed, lambda it: simpler_scenarios(it.scenario), reproduce, enough)
+    return (failed, *simpler)[-1]
 
 
-def _failure_signature(run: Run[ControlPlane]) -> tuple[str, str] | None:
+def _cause_of(run: Run[ControlPlane]) -> Cause | None:
     verdict = "" if run.recovery is None else run.recovery.verdict
-    return (run.findings[0].invariant.name, verdict) if run.findings else None
+    return Cause(run.findings[0].invariant.name, verdict=verdict) if run.findings else None
 
 
 def simpler_scenarios(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:

@@ -12,6 +12,7 @@ from functools import lru_cache
 from math import inf
 from typing import NamedTuple
 
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -94,7 +95,8 @@ class CertificateExpiryTracker:
                 self._current[key] = one
             else:
                 lifetime = format_duration(60 * round((one.expires - since[key]) / 60))
-                self.expired[key] = (
+                self.expired[key] = attach_symptom(
                     f"the certificate in Secret {key} expired {lifetime} after the operator wrote "
-                    "it; requeue in time to renew it"
+                    "it; requeue in time to renew it",
+                    Symptom("expired", Secret.kind),
                 )

@@ -7,22 +7,22 @@ In real time, long timers are not reached, so a violation that one of them could
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import Any, cast
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.invariants.served.final_state import (
     OPTIONAL_VALUE,
     StateEntries,
     describe_final_differences,
 )
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS, OperatorCluster
-from wavetank.programs.operators.hunt import OperatorCounterexample, OperatorHunt, PlanWithFaults
+from wavetank.programs.operators.hunt import OperatorHunt, PlanWithFaults
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import RESTART_OPERATION, wait_operation
 from wavetank.programs.operators.oracle import FinalStateOracle
@@ -30,11 +30,13 @@ from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.runner import ProcessRunner
 from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
 from wavetank.programs.operators.process.simulation import ProcessSimulation, WaitTimeouts
-from wavetank.programs.operators.shrinking import normalized_evidence
 from wavetank.programs.operators.status import custom_resources_in, unhealthy_status_signals
+from wavetank.programs.operators.strategy import FailedPlan, OperatorStrategy
 from wavetank.programs.operators.user_operations import Operations, UserOperationSource
 from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.search.causes import Cause
 from wavetank.search.hunts.budget import Budget
+from wavetank.search.hunts.loop import SearchLoop, Violation
 
 DEFAULT_IDLE_TIMEOUT_S = 10.0
 SHORT_IDLE_TIMEOUT_S = 2.0
@@ -157,10 +159,10 @@ class ProcessHunt(OperatorHunt):
         self.repetitions: dict[tuple[str, OperatorPlan], ReproductionRate] = {}
         self.other_violations: set[str] = set()
         self.unrepeated: list[str] = []
-        self.premature: dict[frozenset[str], str] = {}
+        self.premature: dict[frozenset[Cause], str] = {}
         self._phase = "searching"
         self._widened: set[Operations] = set()
-        self._confirmed: set[str] = set()
+        self._confirmed: set[Cause] = set()
         self._patient: set[Operations] = set()
 
     @property
@@ -168,8 +170,9 @@ class ProcessHunt(OperatorHunt):
         """Why the operator's clock is not simulated, or "" if it is."""
         return self._process.why_real_time
 
-    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
-        attempts = super()._plans(seed)
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
+        """Yield the plans. On simulated time, the second one ends with a long idle period."""
+        attempts = super().plans(seed, loop)
         yield (first := next(attempts))
         if not self.why_real_time:
             self.has_idled = True
@@ -182,7 +185,8 @@ class ProcessHunt(OperatorHunt):
         return self._process
 
     @contextmanager
-    def _in_phase(self, phase: str) -> Iterator[None]:
+    def in_phase(self, phase: str) -> Iterator[None]:
+        """Set what the hunt is doing within the block, which decides how long its runs wait."""
         before, self._phase = self._phase, phase
         try:
             yield
@@ -239,9 +243,9 @@ class ProcessHunt(OperatorHunt):
     def _may_pass(self) -> bool:
         return super()._may_pass() and not (self.unrepeated or self.premature)
 
-    def _has_done_enough(self, budget: Budget) -> bool:
+    def _is_over_budget(self, budget: Budget) -> bool:
         is_enough = self.max_runs is not None and self.runs >= self.max_runs
-        return is_enough or super()._has_done_enough(budget)
+        return is_enough or super()._is_over_budget(budget)
 
     # -- Confirmation -----------------------------------------------------------------------------
 
@@ -256,38 +260,41 @@ class ProcessHunt(OperatorHunt):
         elif cluster.broken:
             plan = evolve(plan, faults=outcome.faults)
             cluster.selected = [
-                name for name in cluster.broken if self._confirm(plan, outcome, name)
+                name
+                for name in cluster.broken
+                if self._confirm(plan, outcome, name, violation_causes(outcome, name))
             ]
         elif self._oracle.expected(plan.operations) is not expected:
             self._widened.add(plan.operations)
         return outcome
 
-    def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
+    def _reject_idle_operator(self, outcome: OperatorRun) -> None:
         """Do nothing: the runner refuses such an operator, and shows its log."""
 
-    def _confirm(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
-        symptoms = normalized_evidence(outcome, name)
-        if symptoms <= self._confirmed:
+    def _confirm(
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str, causes: frozenset[Cause]
+    ) -> bool:
+        if causes <= self._confirmed:
             return True
-        if frozenset(symptoms) in self.premature:
+        if causes in self.premature:
             return False
         try:
-            return self._is_repeated(plan, outcome, name, symptoms)
+            return self._is_repeated(plan, outcome, name, causes)
         except KeyboardInterrupt:
             evidence = "; ".join(outcome.cluster.evidence(name)[:1])
             self.notes[f"suspected, but not yet confirmed: {name}: {evidence}"] = None
             raise
 
     def _is_repeated(
-        self, plan: OperatorPlan, outcome: OperatorRun, name: str, symptoms: set[str]
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str, causes: frozenset[Cause]
     ) -> bool:
-        if (again := self.repeat(plan, name, symptoms, stop_early=True)) is not None:
+        if (again := self.repeat(plan, name, causes, stop_early=True)) is not None:
             if self._is_premature(plan, again, name):
-                causes = "".join(f", after {each.sentence()}" for each in plan.faults[:1])
+                trigger = "".join(f", after {each.sentence()}" for each in plan.faults[:1])
                 evidence = "; ".join(again.cluster.evidence(name)[:1])
-                self.premature[frozenset(symptoms)] = f"{evidence}{causes}"
+                self.premature[causes] = f"{evidence}{trigger}"
                 return False
-            self._confirmed |= symptoms
+            self._confirmed |= causes
             return True
         expected = self._oracle.expected(plan.operations) or []
         was_reference_early = name == FINAL_STATE_INVARIANT and _matches_final_state(
@@ -317,13 +324,11 @@ class ProcessHunt(OperatorHunt):
             return False
         if not plan.faults:
             return isinstance(outcome.cluster, ProcessSimulation) and outcome.cluster.is_sleeping
-        with self._in_phase("restarting"):
+        with self.in_phase("restarting"):
             again = self.judged(
                 evolve(plan, operations=(*plan.operations, RESTART_OPERATION)), plan.faults
             )
-        if name in again.cluster.broken and normalized_evidence(
-            outcome, name
-        ) & normalized_evidence(again, name):
+        if violation_causes(outcome, name) & violation_causes(again, name):
             return False
         return len(again.faults) == len(plan.faults) and not again.cluster.is_cut_short
 
@@ -331,16 +336,16 @@ class ProcessHunt(OperatorHunt):
         self,
         plan: OperatorPlan,
         name: str,
-        symptoms: set[str] | None = None,
+        causes: frozenset[Cause] | None = None,
         *,
         stop_early: bool = False,
     ) -> OperatorRun | None:
         """Repeat a plan with full patience, and return the last run that violates ``name``.
 
-        With ``symptoms``, the violation must have one of them. ``repetitions`` gets the counts.
+        With ``causes``, the violation must have one of them. ``repetitions`` gets the counts.
         """
         last = None
-        with self._in_phase("confirming"):
+        with self.in_phase("confirming"):
             if plan.operations not in self._patient:
                 self._oracle.forget(plan.operations)
                 if not self.oracle.fault_free(plan).cluster.is_cut_short:
@@ -350,7 +355,7 @@ class ProcessHunt(OperatorHunt):
                 outcome = self.run(plan, plan.faults)
                 is_decided = self.oracle.judge(plan, outcome)
                 is_violated = name in outcome.cluster.broken and (
-                    symptoms is None or bool(symptoms & normalized_evidence(outcome, name))
+                    causes is None or bool(causes & violation_causes(outcome, name))
                 )
                 self.undecided += not (is_decided or is_violated)
                 self.other_violations |= set(outcome.cluster.broken) - {name}
@@ -363,25 +368,24 @@ class ProcessHunt(OperatorHunt):
         """Return "": a process is not expected to send the same requests twice."""
         return ""
 
-    def _record(
-        self,
-        plan: OperatorPlan,
-        outcome: OperatorRun,
-        name: str,
-        symptoms: set[str],
-        found: list[OperatorCounterexample],
-    ) -> tuple[OperatorPlan, OperatorRun]:
-        """Shrink a violation, and add the smallest run that repeats to ``found``."""
-        try:
-            with self._in_phase("shrinking"):
-                smaller = [each for each, _ in self._shrink(plan, name, symptoms)]
-            for each in (*smaller[-1:], plan):
-                if (again := self.repeat(each, name, symptoms)) is not None:
-                    plan, outcome = each, again
-                    break
-        finally:
-            with defer_interrupts() as interrupts:
-                found.append(self._counterexample(plan, outcome, name))
-        if interrupts:
-            raise KeyboardInterrupt
-        return plan, outcome
+    def _strategy(self, loop: SearchLoop, seed: int) -> OperatorStrategy:
+        return _ProcessStrategy(self, loop, seed)
+
+
+class _ProcessStrategy(OperatorStrategy):
+    """The stages for a process. Its violations repeat: ``judged`` has dropped those that do not.
+
+    That is done while judging so that the forks of a parallel hunt can do it.
+    """
+
+    _hunt: ProcessHunt
+
+    def shrink(self, violation: Violation[FailedPlan]) -> Iterator[Violation[FailedPlan]]:
+        """Shrink with short waits, and yield the result only if it repeats with full patience."""
+        with self._hunt.in_phase("shrinking"):
+            simpler = list(super().shrink(violation))
+        for plan, _, name in (each.example for each in (*simpler[-1:], violation)):
+            if (again := self._hunt.repeat(plan, name, violation.causes)) is not None:
+                failed = FailedPlan(plan, again, name)
+                yield Violation(failed.causes, failed)
+                return

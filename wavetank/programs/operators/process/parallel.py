@@ -7,8 +7,7 @@ what is expected of others.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Generator, Iterator
 from functools import partial
 from multiprocessing.connection import wait
 from typing import Any, cast
@@ -16,14 +15,14 @@ from typing import Any, cast
 from attrs import frozen
 
 from wavetank.core.support.forking import ForkedCall
-from wavetank.programs.operators.hunt import OperatorHuntResult
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.search_order import PlanWithFaults
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.search.hunts.budget import Budget
+from wavetank.search.causes import Cause
+from wavetank.search.hunts.loop import SearchLoop
 
 
 @frozen
@@ -39,7 +38,7 @@ class _AttemptReport:
     notes: dict[str, None]
     missing_rules: set[MissingRule]
     unrepeated: list[str]
-    premature: dict[frozenset[str], str]
+    premature: dict[frozenset[Cause], str]
     violations: dict[str, str]
     has_new_expectation: bool
 
@@ -52,40 +51,28 @@ class ParallelProcessHunt(ProcessHunt):
         self.jobs = jobs
         self._pending: dict[ForkedCall[_AttemptReport], PlanWithFaults] = {}
         self._reported: dict[PlanWithFaults, dict[str, str]] = {}
-        self._budget, self._began = Budget(), 0.0
 
-    def go(
-        self,
-        budget: Budget,
-        seed: int,
-        findings: int = 1,
-        on_progress: Callable[[], None] = lambda: None,
-    ) -> OperatorHuntResult:
-        """Run plans until ``findings`` different violations are found or the budget is spent."""
-        self._budget, self._began = budget, time.perf_counter()
-        try:
-            return super().go(budget, seed, findings, on_progress)
-        finally:
-            while self._pending:
-                self._pending.popitem()[0].close()
-
-    def _is_spent(self, budget: Budget, began: float) -> bool:
+    def is_spent(self, loop: SearchLoop) -> bool:
         """Return False: the plans end instead, once every run that has begun is judged."""
         return False
 
-    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the attempts that this process must make, and give the others to forks."""
-        for attempt in super()._plans(seed):
-            if self.jobs == 1 or attempt[1] == () or not self._delegate(attempt):
-                yield attempt
-            # Beyond the budget, each result decides whether another run is needed.
-            while len(self._pending) >= (1 if self._has_done_enough(self._budget) else self.jobs):
+        try:
+            for attempt in super().plans(seed, loop):
+                if self.jobs == 1 or attempt[1] == () or not self._delegate(attempt):
+                    yield attempt
+                # Beyond the budget, each result decides whether another run is needed.
+                while len(self._pending) >= (1 if self._is_over_budget(loop.budget) else self.jobs):
+                    yield from self._collect(None)
+                yield from self._collect(0)
+                if super().is_spent(loop):
+                    break
+            while self._pending:
                 yield from self._collect(None)
-            yield from self._collect(0)
-            if super()._is_spent(self._budget, self._began):
-                break
-        while self._pending:
-            yield from self._collect(None)
+        finally:
+            while self._pending:
+                self._pending.popitem()[0].close()
 
     def _delegate(self, attempt: PlanWithFaults) -> bool:
         self.oracle.fault_free(attempt[0])

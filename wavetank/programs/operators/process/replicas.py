@@ -15,6 +15,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from wavetank.core.support.errors import BadInput
+from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.simulated_time import (
@@ -26,7 +27,7 @@ from wavetank.programs.operators.process.simulation import (
     WaitTimeouts,
     with_json_body,
 )
-from wavetank.programs.operators.request_text import describe_target, describe_write
+from wavetank.programs.operators.request_text import describe_target, describe_write, resource_of
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.process_group import ProcessGroup
@@ -164,7 +165,8 @@ class ReplicaSimulation(ProcessSimulation):
             self.kill(1)
             if former not in self._contenders or len(holders) > 1:
                 return f"{lease} does not behave like that of a leader election"
-            self.election_errors[f"no replica takes over {lease} within {seconds} s"] = None
+            error = f"no replica takes over {lease} within {seconds} s"
+            self.election_errors[attach_symptom(error, Symptom("no takeover"))] = None
         elif holders.items() & self._holders().items():
             return "both replicas have the same identity"
         else:
@@ -227,7 +229,10 @@ class ReplicaSimulation(ProcessSimulation):
             if not self.election_errors:
                 self.tell("  ! the next request is from the former leader")
             error = f"the former leader {words} after it has lost {self._lost_lease}"
-            self.election_errors[error] = None
+            symptom = Symptom(
+                "former leader writes", resource_of(request), values=(request.method,)
+            )
+            self.election_errors[attach_symptom(error, symptom)] = None
 
     def _processes(self) -> list[ProcessGroup]:
         self._note_other_exit()

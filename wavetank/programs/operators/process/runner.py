@@ -11,7 +11,7 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
 from wavetank.core.support.watchdog import guarded_temp_folder
-from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.process.certificates import can_issue_certificates
 from wavetank.programs.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
 from wavetank.programs.operators.process.simulation import ProcessSimulation, WaitTimeouts
@@ -23,7 +23,7 @@ from wavetank.programs.serve.fault_schedule import FaultSchedule
 _TLS_ERROR_PATTERN = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
 
 
-class ProcessRunner:
+class ProcessRunner(OperatorRunner):
     """Runs ``command``, and ``old_command`` before an upgrade. ``waiting`` applies to the next run.
 
     ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.

@@ -107,6 +107,11 @@ def _run_operator_process(
 def _capture_logs(scheduler: Scheduler) -> None:
     """Send warnings, errors and exceptions to the simulator instead of the terminal."""
 
+    def report(message: str, is_error: bool, error: BaseException | None) -> None:
+        raised = "" if error is None else _describe_exception(error)
+        origin = None if error is None else (type(error).__name__, operator_error_location(error))
+        scheduler.report("log", message, is_error, raised, origin)
+
     def call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
         if record.levelno >= logging.WARNING:
             try:
@@ -114,15 +119,12 @@ def _capture_logs(scheduler: Scheduler) -> None:
             except (TypeError, ValueError):
                 message = _shorten_message(str(record.msg))
             error = record.exc_info[1] if record.exc_info else None
-            raised = "" if error is None else _describe_exception(error)
-            scheduler.report("log", message, record.levelno >= logging.ERROR, raised)
+            report(message, record.levelno >= logging.ERROR, error)
         real_call_handlers(logger, record)
 
     def excepthook(arguments: Any) -> None:
         if not isinstance(arguments.exc_value, SystemExit):
-            scheduler.report(
-                "log", "a thread failed", True, _describe_exception(arguments.exc_value)
-            )
+            report("a thread failed", True, arguments.exc_value)
 
     real_call_handlers = logging.Logger.callHandlers
     logging.Logger.callHandlers = call_handlers  # type: ignore[method-assign,assignment]
