@@ -20,9 +20,10 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.search.causes import Cause, find_symptoms
 from wavetank.search.hunts.causes import FindingGroup, group_by_cause
 
+RANDOM = Random(0)
 WORDINGS = {
     "all alike": lambda: "something is wrong",
-    "all different": lambda random=Random(0): "".join(random.choices("abcdefgh", k=12)),
+    "all different": lambda: "".join(RANDOM.choices("abcdefgh", k=12)),
 }
 
 

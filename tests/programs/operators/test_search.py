@@ -18,7 +18,7 @@ from tests.programs.operators.support import (
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.object_codec import decode_object
-from wavetank.programs.operators.plan import OperatorPlan, attach_plan
+from wavetank.programs.operators.plan import OperatorPlan, attach_plan, plan_from_trace
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.operators.spec_edits import spec_edits
 from wavetank.programs.operators.user_operations import GeneratedUser
@@ -161,6 +161,15 @@ def test_the_secrets_of_a_script_are_not_saved(tmp_path):
     plan = OperatorPlan(0, read_script(tmp_path / "script.yaml", config).operations)
     trace = attach_plan(Session(config).trace(), plan, "operator.py")
     assert "stringData" in trace.made_by["plan"] and "hunter2" not in trace.made_by["plan"]
+
+
+def test_a_plan_is_stored_under_its_released_keys_and_read_back():
+    config = load_cluster_config([str(EXAMPLES)])
+    operations = GeneratedUser(config).scenarios()[0].operations
+    plan = OperatorPlan(3, operations, (write_fault(f"POST {MAPS}", "lost"),))
+    trace = attach_plan(Session(config).trace(), plan, "operator.py")
+    assert json.loads(trace.made_by["plan"]).keys() == {"seed", "errands", "oddities"}
+    assert plan_from_trace(trace, "trace") == plan
 
 
 def test_feature_gates_reach_the_cluster_of_the_hunt(monkeypatch):

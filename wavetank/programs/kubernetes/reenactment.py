@@ -1,7 +1,7 @@
 """Takes the steps of a counterexample again, with other components in place of the model's.
 
-A real program cannot be told when to reconcile. The steps decide when it gets events and responses,
-and a :class:`ReplaySchedule` decides what they leave open.
+A real program decides for itself when to reconcile. The steps decide when it gets events and
+responses, and a :class:`ReplaySchedule` decides what they leave open.
 """
 
 from __future__ import annotations

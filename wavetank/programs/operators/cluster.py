@@ -115,7 +115,7 @@ class OperatorCluster(RunRecords):
         self.is_cut_short = False
         self.state_before_rest: StateEntries = []
         self.selected: Collection[str] | None = None
-        self._odd: InjectedFault | None = None
+        self._current_fault: InjectedFault | None = None
         self._server = self._cache_server = ""
         self._frozen_by: InjectedFault | None = None
         self.session.settle()
@@ -141,11 +141,11 @@ class OperatorCluster(RunRecords):
         if is_resource_path and self._may_fail(request):
             sort = READ_CATEGORY if request.method in ("GET", "HEAD") else WRITE_CATEGORY
             fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
-        self._odd = fault
+        self._current_fault = fault
         self._notice_changes()
         if fault is not None and fault.what == "conflict":
             touch_object(self.session, path, self.admit)
-            self._odd = None  # the API server decides whether the request conflicts
+            self._current_fault = None  # the API server decides whether the request conflicts
         self.session.seen = ()
         try:
             answer = handle_request(self.session, request)
@@ -192,7 +192,7 @@ class OperatorCluster(RunRecords):
             return call
         is_cached = request_pattern(call.method, call.path).endswith("?resourceVersion=0")
         server = self._cache_server if is_cached and self._cache_server else self._server
-        return apply_fault(evolve(call, server=server), self._odd)
+        return apply_fault(evolve(call, server=server), self._current_fault)
 
     def _is_served(self, path: str, target: str) -> bool:
         """Return False for a removed API version, or a subresource that an object does not have."""

@@ -2,7 +2,7 @@
 
 kubectl tries WebSocket and falls back to SPDY, but client-go leaves that choice to its caller, and
 many operators use only ``NewSPDYExecutor``. A command runs once, with all its input, so nothing is
-interactive. SPDY streams are told apart by the order in which client-go opens them
+interactive. SPDY streams are identified by the order in which client-go opens them
 (``tools/remotecommand/v2.go``), not by their compressed headers.
 """
 

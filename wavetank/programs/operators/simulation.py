@@ -96,18 +96,18 @@ class OperatorSimulation(OperatorCluster):
         self.is_up = self.is_over = False
         self.down = 0.0
         self.stop: Callable[[], None] = lambda: None
-        self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
-        self._stirred = 0.0
+        self._queued_requests: list[tuple[ServerConnection, IncomingRequest]] = []
+        self._last_write_time = 0.0
         self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
-        self._logged: set[str] = set()
-        self._has_turn = False
-        self._looks = 0
+        self._pending_deliveries: set[str] = set()
+        self._are_controllers_pending = False
+        self._timer_generation = 0
         self.pod_names: set[str] = set()
         self.needs_tls = False
         self.is_old = UPGRADE_OPERATION in operations
         self._before_upgrade: ControlPlane | None = None
         self._grown_claims: set[str] = set()
-        self._look_ahead()
+        self._schedule_next_timer()
 
     # -- Time -------------------------------------------------------------------------------------
 
@@ -117,24 +117,24 @@ class OperatorSimulation(OperatorCluster):
         if passed > 0:
             self.session.act(PassTime(passed))
 
-    def _look_ahead(self) -> None:
+    def _schedule_next_timer(self) -> None:
         """Schedule the controllers to run when the model's next timer is due."""
-        self._looks += 1
-        generation, waits = self._looks, pending_timer_delays(self.session.plane)
+        self._timer_generation += 1
+        generation, waits = self._timer_generation, pending_timer_delays(self.session.plane)
         if waits:
             delay = self.session.now - INITIAL_CLOCK_TIME + waits[0] - self.agenda.now
-            idle = self.agenda.now - self._stirred > IDLE_AFTER_S
+            idle = self.agenda.now - self._last_write_time > IDLE_AFTER_S
             self.agenda.after(
                 max(delay, IDLE_HEARTBEAT_S if idle else 0),
-                lambda: self._turn() if generation == self._looks else None,
+                lambda: self._run_controllers() if generation == self._timer_generation else None,
             )
 
-    def _stir(self) -> None:
+    def _schedule_controllers(self) -> None:
         """Schedule the controllers to run after a write, possibly with an injected fault."""
-        self._stirred = self.agenda.now
-        if self._has_turn:
+        self._last_write_time = self.agenda.now
+        if self._are_controllers_pending:
             return
-        self._has_turn, after = True, CONTROLLER_DELAY_S
+        self._are_controllers_pending, after = True, CONTROLLER_DELAY_S
         fault = self.fate.of(
             CONTROLLER_CATEGORY, "", faults_for_absent_components(self.session.plane)
         )
@@ -144,22 +144,22 @@ class OperatorSimulation(OperatorCluster):
             after = fault.seconds
         elif fault is not None:
             crash_component(self.session, fault.what)
-        self.agenda.after(after, self._take_turn)
+        self.agenda.after(after, self._run_pending_controllers)
 
-    def _take_turn(self) -> None:
-        self._has_turn = False
-        self._turn()
+    def _run_pending_controllers(self) -> None:
+        self._are_controllers_pending = False
+        self._run_controllers()
 
-    def _turn(self) -> None:
-        if self._has_turn:
+    def _run_controllers(self) -> None:
+        if self._are_controllers_pending:
             return  # a delayed run of the controllers is pending and will do this work
         self._sync()
         for key in sorted(self._grown_claims):
             expand_volume(self.session, key)
         self._grown_claims.clear()
         self.session.settle()
-        self._spread()
-        self._look_ahead()
+        self._schedule_watch_events()
+        self._schedule_next_timer()
 
     # -- The operator's requests ------------------------------------------------------------------
 
@@ -167,13 +167,13 @@ class OperatorSimulation(OperatorCluster):
         """Queue a request to be handled after the network latency."""
         if not self.is_up:
             return
-        if not self._asked:
+        if not self._queued_requests:
             self.agenda.after(NETWORK_LATENCY_S, self._handle_all)
-        self._asked.append((talk, request))
+        self._queued_requests.append((talk, request))
 
     def _handle_all(self) -> None:
         """Handle simultaneous requests in sorted order, independent of memory addresses."""
-        pending, self._asked = self._asked, []
+        pending, self._queued_requests = self._queued_requests, []
         for talk, request in sorted(pending, key=_request_sort_key):
             self._handle(talk, request)
 
@@ -184,7 +184,7 @@ class OperatorSimulation(OperatorCluster):
         answer, fault = self.respond(request)
         if request.method != "GET":
             self._grown_claims.update(resized_claim_keys(self.session.seen))
-            self._stir()
+            self._schedule_controllers()
         if (
             len(self.log) > MAX_REQUESTS_AND_DELIVERIES
             or len(self.writes) > MAX_WRITES
@@ -196,7 +196,7 @@ class OperatorSimulation(OperatorCluster):
         elif isinstance(answer, WatchStream):
             self._watches[answer.watch] = talk, answer, request.target.partition("?")[0]
             talk.begin()
-            self.agenda.after(0, self._spread)
+            self.agenda.after(0, self._schedule_watch_events)
             if answer.seconds:
                 self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
         elif answer.code == HTTPStatus.SWITCHING_PROTOCOLS:
@@ -220,13 +220,13 @@ class OperatorSimulation(OperatorCluster):
 
     # -- Watches ----------------------------------------------------------------------------------
 
-    def _spread(self) -> None:
+    def _schedule_watch_events(self) -> None:
         """Schedule the delivery of pending events to every watch."""
         for name, (talk, _, path) in tuple(self._watches.items()):
             if talk.is_closed or self.session.is_over(name):
                 self._end(name, talk)
-            elif name not in self._logged and self.session.has_events(name):
-                self._logged.add(name)
+            elif name not in self._pending_deliveries and self.session.has_events(name):
+                self._pending_deliveries.add(name)
                 fault = self.fate.of(WATCH_CATEGORY, path)
                 if fault is not None:
                     self.tell(f"  ! {fault.sentence()}")
@@ -240,7 +240,7 @@ class OperatorSimulation(OperatorCluster):
         watch = self._watches.get(name)
         if watch is None or watch[0] is not talk:
             return
-        self._logged.discard(name)
+        self._pending_deliveries.discard(name)
         self._sync()
         events = self._take_events(name, twice=fault_type == "doubled")
         if events:
@@ -256,7 +256,7 @@ class OperatorSimulation(OperatorCluster):
         watch = self._watches.get(name)
         if watch is not None and watch[0] is talk:
             del self._watches[name]
-            self._logged.discard(name)
+            self._pending_deliveries.discard(name)
             self.session.hang_up(name)
             talk.finish()
 
@@ -288,7 +288,7 @@ class OperatorSimulation(OperatorCluster):
         later = self.operations[self.fate.counts[USERS, ""] :]
         if not conflicts and not any(each.path for each in later):
             for seconds in STALE_CACHE_AFTER_S:
-                self.agenda.after(seconds, self._rewind)
+                self.agenda.after(seconds, self._switch_to_stale_server)
         return conflicts
 
     def _upgrade(self) -> None:
@@ -305,7 +305,7 @@ class OperatorSimulation(OperatorCluster):
         self.counts_at_upgrade = self.fate.counts.copy()
         self.kill(1)
 
-    def _rewind(self) -> None:
+    def _switch_to_stale_server(self) -> None:
         fault = self.use_frozen_server()
         if fault is not None and fault.what == "elsewhere":
             self.kill(1)
@@ -322,11 +322,11 @@ class OperatorSimulation(OperatorCluster):
             if fault is not None and fault.what == "away":
                 self.tell(f"the operator is down for {fault.seconds:g} s")
                 self.kill(fault.seconds)
-            self._insist(number, 1)
+            self._send_with_retries(number, 1)
 
         self.agenda.after(gap, carry_out)
 
-    def _insist(self, number: int, attempt: int) -> None:
+    def _send_with_retries(self, number: int, attempt: int) -> None:
         """Send a user's request, retrying while the object to be created is still being deleted.
 
         If that takes long, the faults stop, so that only the operator can be what blocks it.
@@ -334,11 +334,13 @@ class OperatorSimulation(OperatorCluster):
         operation = self.operations[number]
         self._sync()
         must_retry = self.perform(operation, is_retry=attempt > 1)
-        self._stir()
+        self._schedule_controllers()
         if must_retry and attempt < 2 * MAX_USER_REQUEST_ATTEMPTS:
             if attempt == MAX_USER_REQUEST_ATTEMPTS:
                 self.end_faults()
-            self.agenda.after(RETRY_INTERVAL_S, lambda: self._insist(number, attempt + 1))
+            self.agenda.after(
+                RETRY_INTERVAL_S, lambda: self._send_with_retries(number, attempt + 1)
+            )
             return
         if must_retry:
             waited = attempt * RETRY_INTERVAL_S
@@ -349,16 +351,16 @@ class OperatorSimulation(OperatorCluster):
 
     def _end_faults(self) -> None:
         self.end_faults()
-        self._stir()
-        self.agenda.after(self._patience, lambda: self._rest(self.agenda.now))
+        self._schedule_controllers()
+        self.agenda.after(self._patience, lambda: self._wait_for_convergence(self.agenda.now))
 
-    def _rest(self, since: float) -> None:
+    def _wait_for_convergence(self, since: float) -> None:
         now = self.agenda.now
         last = max((since, *self.writes[-1:]))
         if now - last >= QUIET_PERIOD_S or now - since >= CONVERGENCE_TIMEOUT_S:
             self._finish()
         else:
-            self.agenda.after(15, lambda: self._rest(since))
+            self.agenda.after(15, lambda: self._wait_for_convergence(since))
 
     def _finish(self) -> None:
         self._sync()

@@ -278,7 +278,7 @@ class _FailedRun:
 class _ModelStrategy(SearchStrategy[_FailedRun]):
     """The search of a model. Its runs are deterministic, so none has to be repeated.
 
-    The loop counts violations by invariant. Those of one invariant are told apart once they are
+    The loop counts violations by invariant. Those of one invariant are grouped once they are
     shrunk, because only then do their actions show what they need.
     """
 

@@ -117,7 +117,7 @@ class HuntRequest:
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
-        - ``world``: the name of a model, or a path of manifests.
+        - ``model``: the name of a model, or a path of manifests.
         - ``plain``: use no variants. None are used with a defect or with manifests either.
         - ``without``: faults to disable.
         - ``settings``: configuration such as ``members=5``.

@@ -111,7 +111,7 @@ class ReplicaSimulation(ProcessSimulation):
             self._stop_other()
         self._sync()
         conflicts = super().perform(operation, is_retry=is_retry)
-        self._stir()
+        self._schedule_controllers()
         self._held = []
         self._wait_until(
             lambda: self._other is None or bool(self.election_errors), SUCCESSOR_WRITE_DELAY_S

@@ -117,7 +117,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
     def _wait(self, seconds: float) -> None:
         self._end_time += seconds
 
-    def _rest(self, since: float) -> None:
+    def _wait_for_convergence(self, since: float) -> None:
         self._faults_ended = since
         self.agenda.after(CONVERGENCE_TIMEOUT_S, self._end_if_restless)
         self.agenda.after(max(self._end_time - since, CONVERGENCE_TIMEOUT_S), self._wind_up)
@@ -169,7 +169,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
             target = now + _LONGEST_POLL_S
         if not agenda.go_on(target) and agenda.now >= self._cluster_due:
             self._cluster_due = inf
-            self._turn()
+            self._run_controllers()
         self._note_changes()
         self._has_jumped |= agenda.now - now > EXACT_TIMER_WINDOW_S
         self._set_clocks(agenda.now)
@@ -241,7 +241,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
     def _operator_time(self) -> float:
         return self.agenda.now
 
-    def _look_ahead(self) -> None:
+    def _schedule_next_timer(self) -> None:
         """Note when the model's next timer is due. It fires late like those of the operator."""
         waits = pending_timer_delays(self.session.plane)
         self._cluster_due = self.session.now - INITIAL_CLOCK_TIME + waits[0] if waits else inf
@@ -305,9 +305,9 @@ class SimulatedTimeSimulation(ProcessSimulation):
     def _may_fail(self, request: IncomingRequest) -> bool:
         return not self._is_electing and super()._may_fail(request)
 
-    def _stir(self) -> None:
+    def _schedule_controllers(self) -> None:
         if not self._is_electing:
-            super()._stir()
+            super()._schedule_controllers()
 
     def _launch(self) -> None:
         self.process.prefer(GO_RUNTIME_ENV)

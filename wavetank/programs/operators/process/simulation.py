@@ -190,7 +190,7 @@ class ProcessSimulation(OperatorSimulation):
         def is_accepted(*, is_retry: bool = True) -> bool:
             self._sync()
             conflicts = self.perform(operation, is_retry=is_retry)
-            self._stir()
+            self._schedule_controllers()
             return not conflicts
 
         for attempt in range(MAX_USER_RETRIES):
@@ -203,7 +203,7 @@ class ProcessSimulation(OperatorSimulation):
 
     def _converge(self) -> None:
         self.end_faults()
-        self._stir()
+        self._schedule_controllers()
         give_up = self.agenda.now + CONVERGENCE_TIMEOUT_S
         self._rest_for(QUIET_PERIOD_S)
         while super().recent_writes and self.agenda.now < give_up:

@@ -91,7 +91,9 @@ class OperatorWebhooks(WebhookCaller):
             if has_exceeded_retries(callout, replies):
                 return evolve(call, webhooks=replies)
             replies += tuple(
-                self._insist(callout) if call.client == USER_CLIENT_NAME else self._call(callout)
+                self._send_with_retries(callout)
+                if call.client == USER_CLIENT_NAME
+                else self._call(callout)
             )
 
     def converted(self, watch: str, *, twice: bool) -> Sequence[WatchEvent]:
@@ -122,7 +124,7 @@ class OperatorWebhooks(WebhookCaller):
     def _call(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         return self._finish(self.make(callout), self._simulation.wait_a_moment)
 
-    def _insist(self, callout: PendingWebhookCall) -> list[WebhookReply]:
+    def _send_with_retries(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         """Repeat a call, as a user would, while the operator starts or a fault disturbs it."""
         cluster = self._simulation
         give_up, deadline = (
