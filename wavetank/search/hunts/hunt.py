@@ -293,7 +293,7 @@ class _ModelStrategy(SearchStrategy[_FailedRun]):
         self._failing_paths: Corpus = {}
         self._found_after: tuple[int, float] | None = None
         self._has_hung = False
-        self._earlier_small_steps = small_steps_checked()
+        self._uncounted_small_steps = small_steps_checked()
         pop_refinement_coverage()  # discard the counts of earlier work in this process
 
     def trials(self) -> Generator[Iterable[Violation[_FailedRun]], None, None]:
@@ -377,10 +377,11 @@ class _ModelStrategy(SearchStrategy[_FailedRun]):
         """Return a run's cause, which may take a replay, if there can be others to compare."""
         if self._loop.samples == 1:
             return None
-        finding = run.findings[0]
+        finding, small_steps = run.findings[0], small_steps_checked()
         symptoms = find_symptoms(
             finding, run.model, run.config, run.actions, needs_recovery=run.recovery is not None
         )
+        self._uncounted_small_steps += small_steps_checked() - small_steps
         return Cause(finding.invariant.name, symptoms[0])
 
     def save(self, violation: Violation[_FailedRun]) -> None:
@@ -417,7 +418,7 @@ class _ModelStrategy(SearchStrategy[_FailedRun]):
             long=tuple(self._shrinker.unfinished),
             learned=self._learned,
             refinement=pop_refinement_coverage(),
-            small_steps=small_steps_checked() - self._earlier_small_steps,
+            small_steps=small_steps_checked() - self._uncounted_small_steps,
             conditions=None if runs.probes is None else ReachedCoverageGoals.of(runs.probes),
             is_applicable=runs.is_applicable,
             timelines=None if timelines is None else timelines.coverage(),
