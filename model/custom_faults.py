@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import impact_of
 from wavetank.model.faults import Faults, FaultStep, fault_rule
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import (
@@ -27,14 +28,15 @@ _INEXHAUSTIBLE_BUDGET = MAX_SCHEDULE_STEPS + 1
 
 
 def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
-    """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``layer``.
+    """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``model``.
 
     The step either returns a ``Transition``, or is a generator that yields actions and is sent the
     resulting states. Actions that are not enabled are skipped; if all are, the fault is disabled.
     """
     declared, fault = rule.step, rule.fault
     assert isinstance(declared, FaultStep) and fault is not None
-    lent = {row.fault: _INEXHAUSTIBLE_BUDGET for row in model.rules if row.fault}
+    impacts = {row.fault: impact_of(row.action) for row in model.rules if row.fault}
+    lent = dict.fromkeys(impacts, _INEXHAUSTIBLE_BUDGET)
 
     def with_ample_budgets(state: Any) -> Any:
         return evolve(state, faults=Faults(FrozenMap({**state.faults.left, **lent})))
@@ -55,11 +57,9 @@ def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
         if not isinstance(done, Transition):
             raise TypeError(f"step must return a Transition(state), not {type(done).__name__}")
         faults = state.faults
-        for name in lent:
-            faults = faults.with_indirect(
-                name,
-                _INEXHAUSTIBLE_BUDGET - done.state.faults.left.get(name, _INEXHAUSTIBLE_BUDGET),
-            )
+        for name, impact in impacts.items():
+            count = _INEXHAUSTIBLE_BUDGET - done.state.faults.left.get(name, _INEXHAUSTIBLE_BUDGET)
+            faults = faults.with_indirect(name, count).with_excused_as(name, impact, count)
         return Transition(evolve(done.state, faults=faults), done.observed)
 
     return fault_rule(

@@ -13,22 +13,26 @@ from inspect import isgeneratorfunction
 from typing import Any, Protocol, TypeVar
 
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Steps, Transition
 from wavetank.model.values import frozen
 
-BUILT_IN_FAULTS = (
-    *("break", "crash", "cut", "drop", "duplicate", "reorder", "stop leader", "tear"),
-    *("break watch", "crash api server", "crash node", "crash process", "cut node", "flip bit"),
-    *("lose answer", "miss deadline", "reconnect", "refuse write", "restore etcd", "skew clock"),
-    *("slow answer", "stall api server", "suspend handler", "unwell pod"),
-)
-"""The budgets of the built-in faults, as states and stored data name them."""
-
 INDIRECT_FAULT_PREFIX = "indirect: "
-"""The prefix under which ``Faults.left`` counts the faults that were part of a user's fault."""
+"""The prefix under which ``Faults.left`` counts the faults that were part of another fault."""
 
 _FAULT_LABELS = {"unwell pod": "lose_readiness", "break": "break_link"}
+
+_BUDGETS_UNLIKE_LABEL = (
+    *_FAULT_LABELS,
+    *("break watch", "crash api server", "crash node", "crash process", "cut node", "flip bit"),
+    *("lose answer", "miss deadline", "refuse write", "restore etcd", "skew clock", "slow answer"),
+    *("stall api server", "stop leader", "suspend handler"),
+)
+"""The budgets that stored data spells differently from their labels.
+
+This list is closed: a new budget is named in snake_case, and is its own label.
+"""
 
 
 def snake_case(name: str) -> str:
@@ -41,9 +45,7 @@ def fault_label(fault: str) -> str:
     return _FAULT_LABELS.get(fault) or snake_case(fault)
 
 
-_BUDGET_BY_LABEL = {
-    fault_label(fault): fault for fault in BUILT_IN_FAULTS if fault_label(fault) != fault
-}
+_BUDGET_BY_LABEL = {fault_label(fault): fault for fault in _BUDGETS_UNLIKE_LABEL}
 
 
 def limits_by_budget_name(limits: Mapping[str, int]) -> FrozenMap[str, int]:
@@ -81,6 +83,11 @@ class Faults:
         key = INDIRECT_FAULT_PREFIX + name
         return Faults(self.left.set(key, self.left.get(key, 0) + count)) if count else self
 
+    def with_excused_as(self, name: str, impact: Impact, count: int = 1) -> Faults:
+        """Return the budgets with faults of ``name`` also counted as the kind that they declare."""
+        kind = impact.excused_as
+        return self if kind in ("", name) else self.with_indirect(kind, count)
+
     def position(self, name: str) -> int:
         """Return a number that falls with every fault of ``name``, direct or indirect."""
         position: int = self.left.get(name, 0) - self.left.get(INDIRECT_FAULT_PREFIX + name, 0)
@@ -115,9 +122,9 @@ class FaultStep:
         return isgeneratorfunction(self.effect)
 
     def __call__(self, state: Any, chosen: Any) -> Transition[Any]:
-        struck = self.effect(state, chosen)
-        budget = struck.state.faults.spend(self.fault)
-        return Transition(evolve(struck.state, faults=budget), struck.observed)
+        done = self.effect(state, chosen)
+        faults = done.state.faults.spend(self.fault).with_excused_as(self.fault, impact_of(chosen))
+        return Transition(evolve(done.state, faults=faults), done.observed)
 
 
 def fault_rule(

@@ -19,6 +19,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Rule, Transition
@@ -61,6 +62,8 @@ class StopContainer(OfPod):
 class LoseReadiness(OfPod):
     """The readiness probe of a running container fails."""
 
+    affects = Impact("pod")
+
     def sentence(self) -> str:
         return f"the readiness probe of pod {self.pod} fails"
 
@@ -68,6 +71,8 @@ class LoseReadiness(OfPod):
 @frozen
 class ContainerCrashes(OfPod):
     """A running container of the pod exits with code 1."""
+
+    affects = Impact("pod")
 
     def sentence(self) -> str:
         return f"a container of pod {self.pod} crashes"

@@ -20,6 +20,7 @@ from wavetank.model.cluster.observed import Corrupted
 from wavetank.model.domains import UnboundedDomain
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Transition
@@ -48,6 +49,8 @@ class FlipBit(Action):
     ``obj``: the object's kind and key. ``field``: the field's path, for example ``spec.replicas``.
     For either, "" selects the first available.
     """
+
+    affects = Impact("etcd", is_opt_in=True)
 
     obj: str = ""
     field: str = ""

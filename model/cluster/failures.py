@@ -1,13 +1,14 @@
 """Fault actions for processes, requests, watches and nodes, each with a limit per run.
 
 A fault only causes the failure. Recovery (restart, relist, heal, the late response) is done by
-ordinary actions. The limits are named in ``KubeConfig.faults``.
+ordinary actions. The limits are named in ``KubeConfig.faults``. Each action class declares what it
+``affects`` (``fault_impact.py``).
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from functools import partial
 
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, split_informer_name
@@ -23,6 +24,7 @@ from wavetank.model.cluster.request_handling import (
     with_request_handler,
 )
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -50,6 +52,8 @@ class OfProcess(Action):
 class Crash(OfProcess):
     """A process crashes, between any two writes. Containers on its node keep running."""
 
+    affects = Impact("process", stops=True)
+
     def sentence(self) -> str:
         return f"{self.process} crashes"
 
@@ -57,6 +61,8 @@ class Crash(OfProcess):
 @frozen
 class LoseAnswer(OfProgram):
     """The API server executes a process's request, but the process gets a timeout error."""
+
+    affects = Impact("request", takes_effect=True, response=Response(504, "Timeout", "timed out"))
 
     def sentence(self) -> str:
         request = describe_request(self.process, self.key)
@@ -67,6 +73,12 @@ class LoseAnswer(OfProgram):
 class RefuseWrite(OfProgram):
     """The API server is unavailable for one request, which does not take effect."""
 
+    affects = Impact(
+        "request",
+        takes_effect=False,
+        response=Response(503, "ServiceUnavailable", "the API server is unavailable"),
+    )
+
     def sentence(self) -> str:
         return f"{describe_request(self.process, self.key)} fails with 503 ServiceUnavailable"
 
@@ -74,6 +86,8 @@ class RefuseWrite(OfProgram):
 @frozen
 class SlowAnswer(OfProgram):
     """The API server executes a process's request, but the response is delayed."""
+
+    affects = Impact("request", takes_effect=True, response=None)
 
     def sentence(self) -> str:
         return (
@@ -88,6 +102,8 @@ class SkewClock(OfProcess):
     ``seconds``: the size of the jump.
     """
 
+    affects = Impact("process", is_opt_in=True)
+
     seconds: int = 60
 
     def sentence(self) -> str:
@@ -95,13 +111,20 @@ class SkewClock(OfProcess):
 
 
 @frozen
-class BreakWatch(Action):
-    """A watch is closed and its undelivered events are lost, so the process must relist.
+class OfWatch(Action):
+    """An action on the watch of one informer.
 
     ``informer``: the informer's name, as ``process/stream``.
     """
 
     informer: str
+
+
+@frozen
+class BreakWatch(OfWatch):
+    """A watch is closed and its undelivered events are lost, so the process must relist."""
+
+    affects = Impact("watch", stops=True)
 
     def sentence(self) -> str:
         process, _, stream = self.informer.rpartition("/")
@@ -122,6 +145,8 @@ class OfNode(Action):
 class CrashNode(OfNode):
     """A node loses power: its kubelet and everything else running on it stop."""
 
+    affects = Impact("node", stops=True)
+
     def sentence(self) -> str:
         return f"node {self.node} loses power"
 
@@ -129,6 +154,8 @@ class CrashNode(OfNode):
 @frozen
 class CutNode(OfNode):
     """A node is partitioned from the API server. Its containers keep running."""
+
+    affects = Impact("node", stops=True)
 
     def sentence(self) -> str:
         return f"node {self.node} is partitioned from the API server"
@@ -177,6 +204,11 @@ def _break_watch(plane: ControlPlane, action: BreakWatch) -> ClusterTransition:
     return Transition(disconnect_informer(plane, name, stream, forget=False))
 
 
+def _why_not_power_off(plane: ControlPlane, action: OfNode) -> str | None:
+    is_up = plane.processes[kubelet_process_name(action.node)].up
+    return None if is_up else "the node's kubelet is already down"
+
+
 def _why_not_partition(plane: ControlPlane, action: CutNode) -> str | None:
     if action.node not in plane.machines:
         return "the node does not exist"
@@ -219,39 +251,35 @@ def power_off_node(
     return Transition(evolve(plane, machines=machines), seen)
 
 
+def _disturb_request(
+    cast: ControllerRegistry, plane: ControlPlane, action: OfProgram
+) -> ClusterTransition:
+    """Reject a request, or lose or delay its response, as the action's class declares."""
+    impact, process = impact_of(action), action.process
+    controller, number = cast[process], _target_program_number(plane, action)
+    if not impact.takes_effect:
+        assert impact.response is not None, "a rejected request needs a response"
+        plane = with_request_handler(plane, process, number, None)
+        return deliver_api_response(plane, controller, number, impact.response)
+    sent = advance_request_handler(plane, controller, number, answered=False)
+    running = sent.state.processes[process].running.get(number)
+    if impact.response is None or running is None or not running.sent:
+        return sent
+    plane = abandon_request(sent.state, process, number)
+    return deliver_api_response(plane, controller, number, impact.response, sent.observed)
+
+
 def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for faults and for healing partitioned nodes."""
 
-    def lose(plane: ControlPlane, action: LoseAnswer) -> ClusterTransition:
-        controller, number = cast[action.process], _target_program_number(plane, action)
-        sent = advance_request_handler(plane, controller, number, False)
-        running = sent.state.processes[action.process].running.get(number)
-        if running is None or not running.sent:
-            return sent
-        timeout = Response(504, "Timeout", "timed out")
-        plane = abandon_request(sent.state, action.process, number)
-        return deliver_api_response(plane, controller, number, timeout, sent.observed)
-
-    def refuse(plane: ControlPlane, action: RefuseWrite) -> ClusterTransition:
-        unavailable = Response(503, "ServiceUnavailable", "the API server is unavailable")
-        number = _target_program_number(plane, action)
-        plane = with_request_handler(plane, action.process, number, None)
-        return deliver_api_response(plane, cast[action.process], number, unavailable)
-
-    def slow(plane: ControlPlane, action: SlowAnswer) -> ClusterTransition:
-        return advance_request_handler(
-            plane, cast[action.process], _target_program_number(plane, action), False
-        )
-
-    def of_request(fault: str, action: type[OfProgram], step: Any) -> Rule[ControlPlane]:
-        candidates = PROGRAMS_WITH_REQUEST.candidates(action)
+    def request_fault(fault: str, action: type[OfProgram]) -> Rule[ControlPlane]:
         return fault_rule(
             fault,
             action,
-            step,
+            partial(_disturb_request, cast),
             PROGRAMS_WITH_REQUEST.domains,
             PROGRAMS_WITH_REQUEST.refuse,
-            candidates=candidates,
+            candidates=PROGRAMS_WITH_REQUEST.candidates(action),
         )
 
     return (
@@ -275,9 +303,9 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
         fault_rule(
             "break watch", BreakWatch, _break_watch, _informer_domains, _why_not_break_watch
         ),
-        of_request("lose answer", LoseAnswer, lose),
-        of_request("refuse write", RefuseWrite, refuse),
-        of_request("slow answer", SlowAnswer, slow),
+        request_fault("lose answer", LoseAnswer),
+        request_fault("refuse write", RefuseWrite),
+        request_fault("slow answer", SlowAnswer),
         fault_rule(
             "skew clock", SkewClock, _skew_clock, lambda plane: (plane.names, CLOCK_SKEW_SECONDS)
         ),
@@ -286,11 +314,7 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
             CrashNode,
             lambda plane, action: power_off_node(cast, plane, action.node, "the node lost power"),
             _node_domains,
-            lambda plane, action: (
-                None
-                if plane.processes[kubelet_process_name(action.node)].up
-                else "the node's kubelet is already down"
-            ),
+            _why_not_power_off,
         ),
         fault_rule(
             "cut node",

@@ -21,6 +21,7 @@ from wavetank.model.cluster.observed import StoppedLeading
 from wavetank.model.cluster.processes import spawn_in_process, start_process, with_process
 from wavetank.model.cluster.request_handling import terminate_process
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
@@ -53,6 +54,8 @@ class StopLeader(Action):
     ``process``: the process's name.
     """
 
+    affects = Impact("process", is_opt_in=True)
+
     process: ProcessName
 
     def sentence(self) -> str:
@@ -65,6 +68,8 @@ class MissDeadline(Action):
 
     See kubernetes/kubernetes#65257. ``process``: the process's name.
     """
+
+    affects = Impact("process", is_opt_in=True)
 
     process: ProcessName
 

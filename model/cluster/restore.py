@@ -12,6 +12,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Range
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Transition
@@ -27,6 +28,8 @@ class RestoreEtcd(Action):
 
     ``lost``: the number of writes made since the snapshot was taken.
     """
+
+    affects = Impact("etcd", is_opt_in=True)
 
     lost: int = 1
 

@@ -18,6 +18,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
@@ -52,6 +53,8 @@ class ServerReceives(OfApiServer):
 class CrashServer(OfApiServer):
     """An API server crashes: its cache is lost and all of its watches are closed."""
 
+    affects = Impact("api server", stops=True)
+
     def sentence(self) -> str:
         return f"API server {self.server} crashes"
 
@@ -73,6 +76,8 @@ class Reconnect(Action):
 
     ``process``: the process's name. ``server``: the name of the new API server.
     """
+
+    affects = Impact("connection")
 
     process: ProcessName
     server: str

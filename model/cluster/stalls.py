@@ -10,6 +10,7 @@ from __future__ import annotations
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.servers import OfApiServer
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.values import frozen
@@ -22,6 +23,8 @@ STALL_API_SERVER_FAULT = "stall api server"
 @frozen
 class StallServer(OfApiServer):
     """An API server stops receiving events from etcd."""
+
+    affects = Impact("api server", is_opt_in=True)
 
     def sentence(self) -> str:
         return f"the etcd watch of API server {self.server} stalls"

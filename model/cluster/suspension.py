@@ -2,9 +2,9 @@
 
 With the atomic store, ``Send`` runs a handler's reads and its next write in one step. This fault
 runs only the reads, so other requests can write in between and the handler's compare-and-swap can
-fail. The request stays pending: the next ``Send`` for it, also within ``CatchUp`` or the calm
-phase, resumes the handler. With a replicated etcd every read and write is already a separate step,
-so the fault is never enabled there.
+fail. The request stays pending: the next ``Send`` for it, also within ``CatchUp`` or the
+recovery phase, resumes the handler. With a replicated etcd every read and write is already a
+separate step, so the fault is never enabled there.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from wavetank.model.cluster.process_actions import Send, why_not_send_request
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
 from wavetank.model.cluster.request_handling import get_or_start_handler, with_request_handler
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.program import SuspendedProgram
@@ -30,6 +31,8 @@ SUSPEND_HANDLER_FAULT = "suspend handler"
 @frozen
 class SuspendHandler(OfProgram):
     """The API server reads what a request needs, and is suspended just before it writes."""
+
+    affects = Impact("handler")
 
     def sentence(self) -> str:
         request = describe_request(self.process, self.key)

@@ -1,4 +1,4 @@
-"""Validation of fault names in earlier releases. The command line now has its own."""
+"""The list of faults in earlier releases, and their validation of fault names."""
 
 from __future__ import annotations
 
@@ -6,9 +6,12 @@ from collections.abc import Sequence
 from typing import Any
 
 from wavetank.checks.hunt_options import NO_FAULTS
+from wavetank.core.models import built_in_faults
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.hunts.fault_filter import fault_names
+
+BUILT_IN_FAULTS = tuple(sorted(built_in_faults()))
 
 
 def parse_faults(text: str) -> FrozenMap[str, int]:

@@ -17,7 +17,7 @@ from wavetank.core.support.discovery import invariant_modules
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
-from wavetank.model.faults import BUILT_IN_FAULTS, FaultStep
+from wavetank.model.faults import FaultStep
 from wavetank.model.interface import Model, Row, Rule
 from wavetank.model.values import frozen
 
@@ -335,12 +335,19 @@ def _added_rules(name: str) -> tuple[_Registration, ...]:
 def custom_faults(model: Model[Any]) -> tuple[str, ...]:
     """Return the names of a model's custom faults that have a limit of their own."""
     rules = (each.what for each in _added_rules(model.name) if is_fault_rule(each.what))
-    added = {rule.action: rule.fault for rule in rules if rule.fault not in BUILT_IN_FAULTS}
+    added = {rule.action for rule in rules}
     if not added:
         return ()
     shared = {row.fault for row in model.rules if row.action not in added}
     own = {row.fault for row in model.rules if row.fault and row.action in added}
-    return tuple(sorted(own - shared))
+    return tuple(name for name in sorted(own - shared) if name not in built_in_faults())
+
+
+@cache
+def built_in_faults() -> frozenset[str]:
+    """Return the budgets of all built-in faults. The other models have those of these two."""
+    models = (entry.make(()) for entry in BUILT_IN_MODELS if entry.name in ("raft", "kube"))
+    return frozenset(row.fault for model in models for row in model.rules if row.fault)
 
 
 def has_user_extensions(name: str) -> bool:

@@ -24,9 +24,9 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.failures import CrashNode, CutNode
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.digest import make_caching_digest
+from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
@@ -50,7 +50,7 @@ class RealProgramSchedule(FairSchedule):
 
     def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
         """Yield the steps of a fixed time, and then those until ``waits_until``."""
-        has_lost_node = any(isinstance(e, CrashNode | CutNode) for e in self.outages.held.values())
+        has_lost_node = any(stops(e, "node") for e in self.outages.held.values())
         yield from self.run_for(MIN_SECONDS if has_lost_node else SETTLE_SECONDS)
         yield from self.run_for(max(waits_until() - self._plane.clock, 0))
 

@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import controller_of
-from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.apiserver.requests import Response, UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -135,6 +135,24 @@ def updated_objects(observed: ApiEvents) -> tuple[tuple[ApiEvent, Any, Any], ...
 def was_fault_injected(plane: ControlPlane, *faults: str) -> bool:
     """Return whether any of these faults has been injected in the run so far."""
     return not _injected_faults(plane.config.faults, plane.faults.left).isdisjoint(faults)
+
+
+def was_request_rejected_by_fault(before: ControlPlane, after: ControlPlane) -> bool:
+    """Return whether a fault rejected a request in this step, whatever its status code."""
+    return before.faults.position("refuse write") != after.faults.position("refuse write")
+
+
+def was_response_lost(before: ControlPlane, after: ControlPlane) -> bool:
+    """Return whether a fault replaced a response with an error in this step, whatever its code."""
+    return before.faults.position("lose answer") != after.faults.position("lose answer")
+
+
+def is_outcome_unknown(before: ControlPlane, response: Response, after: ControlPlane) -> bool:
+    """Return whether an error leaves open whether its request took effect.
+
+    The API server went down (503), etcd timed out (504), or a fault lost the response.
+    """
+    return response.code in (503, 504) or (not response.ok and was_response_lost(before, after))
 
 
 @memoize_last_call

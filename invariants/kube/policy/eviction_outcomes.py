@@ -11,6 +11,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import LONG_GRACE_SECONDS, rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import nodes_listed_by_a_drain
+from wavetank.invariants.kube.oracle.state import is_outcome_unknown, was_request_rejected_by_fault
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.node import Node
@@ -37,8 +38,12 @@ def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlan
     """
     request, response = seen.request, seen.response
     if isinstance(request, Evict):
+        if is_outcome_unknown(before, response, after) or was_request_rejected_by_fault(
+            before, after
+        ):
+            return False
         pod = after.object(Pod.kind, request.key)
-        is_denied = not response.ok and response.code not in (404, 409, 503, 504)
+        is_denied = not response.ok and response.code not in (404, 409)
         return is_denied and pod is not None and (pod.spec.node_name,)
     if not isinstance(request, Get) or request.kind != Node.kind:
         return False

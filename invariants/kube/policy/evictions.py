@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight, requests_in_flight
+from wavetank.invariants.kube.oracle.state import was_request_rejected_by_fault, was_response_lost
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger
 from wavetank.model.api.meta import is_deleting, key_of
@@ -85,6 +86,10 @@ def eviction_decision_follows_pdb(
         return
     if isinstance(action, ReceiveAnswer) or is_in_flight(before, request):
         return  # its handler read the pod in an earlier step
+    if isinstance(seen, Answered) and (
+        was_request_rejected_by_fault(before, after) or was_response_lost(before, after)
+    ):
+        return  # the response is the fault's, not the handler's
     pod, outcome = before.object(Pod.kind, request.key), _observed_eviction_outcome(seen)
     if pod is not None and outcome is not None:
         expected, why = _expected_eviction_outcome(before, pod)

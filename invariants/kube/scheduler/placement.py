@@ -39,7 +39,12 @@ from wavetank.invariants.kube.oracle.scheduling import (
     must_be_scheduled,
     namespace_labels,
 )
-from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
+from wavetank.invariants.kube.oracle.state import (
+    is_not_a_success,
+    is_outcome_unknown,
+    runs_controllers,
+    was_response_lost,
+)
 from wavetank.invariants.kube.oracle.volumes import (
     filter_nodes_by_volumes,
 )
@@ -138,8 +143,10 @@ def bindings_with_lost_response(
     if isinstance(seen, Answered):
         if after.etcd is None or not isinstance(seen.request, Bind) or not seen.request.uid:
             return uids
-        return uids | {seen.request.uid} if seen.response.code in (503, 504) else uids
-    is_lost = before.faults.position("lose answer") != after.faults.position("lose answer")
+        return (
+            uids | {seen.request.uid} if is_outcome_unknown(before, seen.response, after) else uids
+        )
+    is_lost = was_response_lost(before, after)
     return uids | {seen.uid} if is_lost or seen.by.endswith(ABANDONED_WRITER_SUFFIX) else uids
 
 

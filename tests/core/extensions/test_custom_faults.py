@@ -9,10 +9,9 @@ import pytest
 
 from wavetank import BadInput, CrashNode, FrozenMap, KubeConfig, RaftConfig, model_named
 from wavetank.core.extensions import load_extensions
-from wavetank.core.models import all_models
+from wavetank.core.models import all_models, built_in_faults
 from wavetank.core.variants.restrictions import Restrictions, fault_limits
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.model.faults import BUILT_IN_FAULTS
 
 RACKS = """
 from wavetank import *
@@ -220,7 +219,7 @@ def test_machines_inject_a_custom_fault_and_their_traces_replay(tmp_path):
 
 def test_the_list_of_built_in_faults_is_complete():
     rows = [row for entry in all_models() for row in model_named(entry.name).rules]
-    assert {row.fault for row in rows if row.fault} == set(BUILT_IN_FAULTS)
+    assert {row.fault for row in rows if row.fault} == built_in_faults()
 
 
 def test_config_accepts_user_facing_fault_names():

@@ -22,7 +22,7 @@ from typing import Any
 import attrs
 
 from wavetank.core.extensions.rule_contract import ContractViolation, check_rule_contract
-from wavetank.core.models import huntable_model_names, model_named
+from wavetank.core.models import built_in_faults, huntable_model_names, model_named
 from wavetank.core.runs.step_failures import (
     StepHangs,
     describe_error,
@@ -36,7 +36,7 @@ from wavetank.model.api.kind_names import QueryError
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.digest import digest
-from wavetank.model.faults import BUILT_IN_FAULTS, Faults, fault_label, snake_case
+from wavetank.model.faults import Faults, fault_label, snake_case
 from wavetank.model.interface import Action, Component, Model, Observation, Row, Rule, Schedule
 
 _PACKAGE_DIR = Path(__file__).resolve().parents[2]
@@ -162,14 +162,14 @@ def check_new_fault_name(model: str, name: str, known: Iterable[str], place: str
         raise BadInput(
             f"{place}: invalid fault name {truncate_name(name)!r}; expected one like rack_outage"
         )
-    if label in {spell(each) for each in BUILT_IN_FAULTS for spell in (snake_case, fault_label)}:
+    if label in {spell(each) for each in built_in_faults() for spell in (snake_case, fault_label)}:
         raise BadInput(
             f"{place}: {label} is a fault of another model than {model}; choose another name, or "
             f"share the limit of one of: {', '.join(sorted(known))}"
         )
     for other in sorted(known):
         is_close = sorted(label) == sorted(other) or SequenceMatcher(a=label, b=other).ratio() > 0.9
-        if is_close and other in map(fault_label, BUILT_IN_FAULTS) and label != f"{other}s":
+        if is_close and other in map(fault_label, built_in_faults()) and label != f"{other}s":
             raise BadInput(
                 f"{place}: the {model} model has no fault {name!r}; did you mean {other!r}? "
                 "A fault with a limit of its own needs a more distinct name"

@@ -13,8 +13,9 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import all_repairs, control_plane_of, uid_of_pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
-from wavetank.model.cluster.failures import SlowAnswer
 from wavetank.model.cluster.process_actions import CatchUp, Relist
+from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.fault_impact import impact_of
 from wavetank.model.interface import Action, Model
 
 
@@ -74,7 +75,7 @@ class ActiveOutages:
         if isinstance(fault, LoseReadiness):
             self.held[BecomeReady(fault.pod)] = fault
             self._unready[BecomeReady(fault.pod)] = uid_of_pod(plane, fault.pod)
-        elif isinstance(fault, SlowAnswer):
+        elif isinstance(fault, OfProgram) and impact_of(fault).delays_response:
             self.late[CatchUp(fault.process)] = None
         elif not repairs:
             self.late |= dict.fromkeys(

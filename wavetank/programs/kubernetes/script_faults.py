@@ -8,8 +8,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 from random import Random
 
-_REQUEST_FAULTS = (("refuse_write",), ("lose_answer",), ("send", "crash"))
-_REQUEST_DELAYS = ("delay", "slow_answer")
+from wavetank.search.scenarios.fault_commands import (
+    PROCESS_CRASHES,
+    REQUEST_FAILURES,
+    RESPONSE_DELAYS,
+    WATCH_BREAKS,
+)
+
+_REQUEST_FAULTS = (
+    *((name,) for name in REQUEST_FAILURES),
+    *(("send", name) for name in PROCESS_CRASHES),
+)
+_REQUEST_DELAYS = ("delay", *RESPONSE_DELAYS)
 
 
 def with_component_fault(
@@ -38,10 +48,12 @@ def _fault_commands(
     faults: list[tuple[Sequence[str], Sequence[str]]] = [
         (failed, ()),
         ((at, random.choice(_REQUEST_DELAYS)), ("release", "settle")),
-        ((f"crash {process}", f"hold {process}"), (f"release {process}", "settle")),
     ]
+    restart = f"release {process}", "settle"
+    faults += [((f"{name} {process}", f"hold {process}"), restart) for name in PROCESS_CRASHES]
     if streams:
         watch = f"{process}/{random.choice(streams)}"
         hold, end = f"hold {watch}", (f"release {watch}", "settle")
-        faults += [((hold,), end), ((f"break_watch {watch}", hold), end), ((hold, *failed), end)]
+        breaks = [((f"{name} {watch}", hold), end) for name in WATCH_BREAKS]
+        faults += [((hold,), end), *breaks, ((hold, *failed), end)]
     return faults

@@ -17,19 +17,19 @@ from wavetank.model.client.observed import (
 )
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, split_informer_name
-from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
+from wavetank.model.cluster.failures import OfWatch
 from wavetank.model.cluster.process_actions import (
     PROGRAMS_WITH_REQUEST,
     Receive,
     ReceiveAnswer,
     Relist,
-    Send,
 )
 from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action, Observation
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
-from wavetank.report.model_views.kube_events import kube_events
+from wavetank.report.model_views.kube_events import kube_events, sends_request
 from wavetank.report.model_views.kube_lanes import (
     OBJECTS_LANE,
     is_kubelet,
@@ -67,10 +67,12 @@ def _server_card(plane: ControlPlane, name: str) -> Card:
 
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     """Return the arrow for a watch event, request or response that the action carries."""
-    if isinstance(action, Receive | Relist | BreakWatch):
+    if isinstance(action, Receive | Relist) or (
+        isinstance(action, OfWatch) and stops(action, "watch")
+    ):
         name, stream = split_informer_name(action.informer)
         return _watch_arrow(plane, action, name, stream)
-    if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
+    if sends_request(action):
         number = PROGRAMS_WITH_REQUEST.number(plane, action)
         running = None if number is None else plane.processes[action.process].running[number]
         request = "write" if running is None else describe_request(running.request)
@@ -99,13 +101,13 @@ def _connected_server_lane(plane: ControlPlane, process: ProcessName) -> str:
 
 
 def _watch_arrow(
-    plane: ControlPlane, action: Receive | Relist | BreakWatch, name: ProcessName, stream: str
+    plane: ControlPlane, action: Receive | Relist | OfWatch, name: ProcessName, stream: str
 ) -> Arrow:
     lane = process_lane(name)
     change = plane.next_change(name, stream)
     if isinstance(action, Relist):
         message, word, fate = f"list {stream}", "list", Fate.DELIVERED
-    elif isinstance(action, BreakWatch):
+    elif isinstance(action, OfWatch):
         message, word, fate = f"{stream} watch closed", "closed", Fate.LOST
     elif change is None:
         message, word, fate = stream, stream, Fate.DELIVERED

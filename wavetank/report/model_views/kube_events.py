@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
 from http import HTTPStatus
-from typing import Any
+from typing import Any, TypeGuard
 
 from attrs import evolve
 
@@ -24,10 +24,12 @@ from wavetank.model.client.observed import (
     ReconcileRan,
 )
 from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
-from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
+from wavetank.model.cluster.failures import OfWatch
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent, Bound
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, Relist, Restart, Send
+from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.fault_impact import impact_of, stops
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.caches import (
@@ -92,6 +94,11 @@ def watch_arrows(source: str, target: str, events: Iterable[Any]) -> Iterator[Ar
         )
 
 
+def sends_request(action: Action) -> TypeGuard[OfProgram]:
+    """Return whether an action sends a request, with or without a fault."""
+    return isinstance(action, Send) or impact_of(action).target == "request"
+
+
 class _StepEventCollector:
     """Collects the events of one small step. A request, its write and its reply share an arrow."""
 
@@ -111,13 +118,13 @@ class _StepEventCollector:
 
     def add_action(self) -> None:
         action, plane = self.action, self.before
-        if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
+        if sends_request(action):
             number = PROGRAMS_WITH_REQUEST.number(plane, action)
             if number is not None:
                 self._request(
                     action.process, plane.processes[action.process].running[number].request
                 )
-        elif isinstance(action, BreakWatch):
+        elif isinstance(action, OfWatch) and stops(action, "watch"):
             process, stream = split_informer_name(action.informer)
             closed = f"{stream.partition('@')[0]} watch closed"
             self.events.append(self._watch(process, closed, Fate.LOST))
@@ -290,7 +297,7 @@ class _StepEventCollector:
             self.events[at] = evolve(arrow, reply=status)
             return
         fate = Fate.DELIVERED if response.ok else Fate.REJECTED
-        if isinstance(self.action, LoseAnswer):
+        if impact_of(self.action).loses_response:
             fate = Fate.LOST
         self.events.append(
             Arrow(
@@ -306,7 +313,7 @@ class _StepEventCollector:
         )
 
     def add_delayed_response(self) -> None:
-        if isinstance(self.action, SlowAnswer):
+        if isinstance(self.action, OfProgram) and impact_of(self.action).delays_response:
             for request in [self.events[at] for at in self._requests.values()]:
                 ends = self._server(self.action.process), self._lane(self.action.process)
                 self.events.append(

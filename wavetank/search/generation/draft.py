@@ -9,9 +9,9 @@ from attrs import asdict, define, field
 
 from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLLERS
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, KUBE, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.suspension import SUSPEND_HANDLER_FAULT
+from wavetank.model.fault_impact import Target, limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -19,19 +19,18 @@ Manifest: TypeAlias = dict[str, Any]
 
 MAX_USER_OPERATIONS = 12
 
-FAULT_LIMITS = {
-    "break watch": 4,
-    "crash api server": 2,
-    "crash node": 2,
-    "crash process": 4,
-    "cut node": 2,
-    "lose answer": 4,
-    "reconnect": 4,
-    "refuse write": 8,
-    "slow answer": 4,
-    SUSPEND_HANDLER_FAULT: 4,
-    "unwell pod": 8,
+_LIMIT_BY_TARGET: dict[Target, int] = {
+    "request": 4,
+    "handler": 4,
+    "watch": 4,
+    "connection": 4,
+    "process": 4,
+    "pod": 8,
+    "node": 2,
+    "api server": 2,
+    "etcd": 2,
 }
+FAULT_LIMITS = limits_by_target(KUBE.rules, _LIMIT_BY_TARGET) | {"refuse write": 8}
 """The fault limits of a generated cluster."""
 
 CONTROLLERS_BY_KIND = {

@@ -29,10 +29,12 @@ from typing import Any
 from wavetank.core.traces.codec import from_json_data
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.object_codec import prepare_for_storage
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.cluster.users import Apply, DeleteObject
+from wavetank.model.fault_impact import request_failures
 from wavetank.model.interface import Action
 from wavetank.search.generation.draft import (
     MAX_USER_OPERATIONS,
@@ -76,7 +78,7 @@ def parse_draft_and_edits(text: str) -> tuple[ClusterDraft, dict[int, UserEdit]]
         )
         draft.settings |= {"running": running, "begins": START_TIME}
         draft.settings["max_user_operations"] += len(running)
-        draft.faults |= dict.fromkeys(("refuse write", "lose answer"), _SNAPSHOT_FAILURES)
+        draft.faults |= {str(row.fault): _SNAPSHOT_FAILURES for row in request_failures(KUBE.rules)}
     if settings := data.pop("settings", None):
         config = from_json_data(KubeConfig, settings, "manifests", "settings")
         draft.settings |= {name: getattr(config, name) for name in settings}

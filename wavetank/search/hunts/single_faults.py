@@ -22,13 +22,15 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.controller import Controller, controller_owner_key
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.failures import Crash, LoseAnswer, RefuseWrite
+from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import Apply, DeleteObject, configured_objects_by_name
+from wavetank.model.fault_impact import faults_that_stop, request_failures
 from wavetank.model.interface import Action, Model
 from wavetank.model.semantic_types import ProcessName
 from wavetank.search.hunts.user_controller_configs import UNRELATED_OBJECT_NAME
@@ -65,10 +67,13 @@ def _delete_owner_before_create(plane: ControlPlane, name: ProcessName) -> tuple
     return ()
 
 
+def _inject(action: Callable[..., Action]) -> Fault:
+    return lambda plane, name: (action(name),)
+
+
 FAULTS: tuple[Fault, ...] = (
-    lambda plane, name: (RefuseWrite(name),),
-    lambda plane, name: (LoseAnswer(name),),
-    lambda plane, name: (Crash(name),),
+    *(_inject(row.action) for row in request_failures(KUBE.rules)),
+    *(_inject(row.action) for row in faults_that_stop(KUBE.rules, "process")),
     _recreate_before_delete,
     _delete_owner_before_create,
 )

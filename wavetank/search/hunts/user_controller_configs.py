@@ -17,22 +17,19 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
+from wavetank.model.fault_impact import limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 
 MAX_USER_OPERATIONS = 8
 FAULT_LIMITS = FrozenMap(
-    {
-        "break watch": 3,
-        "crash api server": 1,
-        "crash process": 4,
-        "lose answer": 4,
-        "reconnect": 2,
-        "refuse write": 6,
-        "slow answer": 4,
-    }
+    limits_by_target(
+        KUBE.rules, {"request": 4, "watch": 3, "connection": 2, "process": 4, "api server": 1}
+    )
+    | {"refuse write": 6}
 )
 """Fault limits for a controller. Its node, if it needs one, stays healthy."""
 

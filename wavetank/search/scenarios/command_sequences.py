@@ -8,12 +8,11 @@ name.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from random import Random
 
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
-from wavetank.model.cluster.suspension import SUSPEND_HANDLER_FAULT
 from wavetank.model.cluster.users import configured_objects_by_name
 from wavetank.search.scenarios.combinations import (
     CombinationTracker,
@@ -21,9 +20,17 @@ from wavetank.search.scenarios.combinations import (
     describe_edit_detail,
     disturbances_per_phase,
 )
+from wavetank.search.scenarios.fault_commands import (
+    EVENT_FAULTS,
+    HANDLER_FAULTS,
+    PROCESS_CRASHES,
+    REQUEST_FAILURES,
+    RESPONSE_DELAYS,
+    WATCH_BREAKS,
+)
 from wavetank.search.scenarios.player import ScenarioPlayer
 
-EVENT_WEIGHTS = {
+_TUNED_EVENT_WEIGHTS = {
     "edit": 8,
     "apply": 5,
     "patch_object": 8,
@@ -56,6 +63,7 @@ EVENT_WEIGHTS = {
     "stop_leader": 2,
     "miss_deadline": 2,
 }
+EVENT_WEIGHTS = _TUNED_EVENT_WEIGHTS | {n: _TUNED_EVENT_WEIGHTS.get(n, 1) for n in EVENT_FAULTS}
 """How often each user operation or fault is picked, if it is enabled."""
 
 WAIT_COMMANDS = (
@@ -72,13 +80,15 @@ WAIT_COMMANDS = (
 CONTAINER_STEP_KINDS = ("become_ready", "stop_container", "finish_container")
 
 REQUEST_FAULT_COMMANDS: tuple[str, ...] = (
-    *("refuse_write", "lose_answer", "crash"),
-    *("race", "race", "delay", "slow_answer"),
+    *REQUEST_FAILURES,
+    *PROCESS_CRASHES,
+    *("race", "race", "delay"),
+    *RESPONSE_DELAYS,
 )
 """What may happen to the request that a script stops at. A repeated entry is more likely."""
 
 DISTURBANCE_COMMANDS = frozenset(
-    {*EVENT_WEIGHTS, *REQUEST_FAULT_COMMANDS, "suspend_handler", "revert", "hold", "break_watch"}
+    {*EVENT_WEIGHTS, *REQUEST_FAULT_COMMANDS, *HANDLER_FAULTS, *WATCH_BREAKS, "revert", "hold"}
     - {"race"}
 )
 """The names of the commands with which phrases disturb a cluster."""
@@ -136,6 +146,10 @@ class CommandSequenceGenerator:
             self._player.play(command)
             if self._player.run.findings:
                 return
+
+    def _one_of(self, commands: Sequence[str]) -> str:
+        """Choose a command. Unlike ``Random.choice``, draw no number if there is only one."""
+        return self._random.choice(commands) if len(commands) > 1 else commands[0]
 
     def _event(self) -> str:
         """Return a user operation or fault that is enabled."""
@@ -227,7 +241,8 @@ class CommandSequenceGenerator:
         informer = self._informer()
         process = informer.partition("/")[0]
         breaks = self._random.random() < 0.7
-        yield f"break_watch {informer}" if breaks else f"crash {process}"
+        command = self._one_of(WATCH_BREAKS if breaks else PROCESS_CRASHES)
+        yield f"{command} {informer if breaks else process}"
         yield from self._while_held(informer if breaks else process)
         if breaks and self._random.random() < 0.5:
             yield "compact"
@@ -260,7 +275,7 @@ class CommandSequenceGenerator:
         yield "settle"
         if lane:
             if random.random() < 0.3:
-                yield f"break_watch {lane}"
+                yield f"{self._one_of(WATCH_BREAKS)} {lane}"
             yield f"release {lane}"
             yield "settle"
 
@@ -274,10 +289,9 @@ class CommandSequenceGenerator:
         yield "settle"
 
     def _at_one_of(self, sites: Counter[str]) -> CommandSequence:
-        random = self._random
+        random, limits = self._random, self._player.cluster.config.faults
         treatments = REQUEST_FAULT_COMMANDS
-        if self._player.cluster.config.faults.get(SUSPEND_HANDLER_FAULT):
-            treatments += ("suspend_handler",)
+        treatments += tuple(name for name, fault in HANDLER_FAULTS.items() if limits.get(fault))
         pairs = [(site, each) for site in sites for each in treatments]
         weights = [1 / (1 + self._tried[f"{site}:{each}"]) ** 2 for site, each in pairs]
         ((site, treatment),) = random.choices(pairs, weights)
@@ -285,9 +299,9 @@ class CommandSequenceGenerator:
         yield f"at {site} {random.randint(1, sites[site])}"
         if treatment == "race":
             yield self._event()
-        elif treatment == "crash":
-            yield from ("send", "crash")
-        elif treatment in ("refuse_write", "lose_answer"):
+        elif treatment in PROCESS_CRASHES:
+            yield from ("send", treatment)
+        elif treatment in REQUEST_FAILURES:
             yield treatment
             if random.random() < 0.3:
                 yield from self._change()
@@ -303,7 +317,7 @@ class CommandSequenceGenerator:
         """A user's request stops inside the API server, while another event overtakes it."""
         yield f"hold {KUBECTL}"
         yield self._event()
-        yield f"{self._random.choice(('suspend_handler', 'send'))} {KUBECTL}"
+        yield f"{self._random.choice((*HANDLER_FAULTS, 'send'))} {KUBECTL}"
         yield self._event()
         for _ in range(self._random.choice((0, 1, 2, 3))):
             yield f"send {KUBECTL} @1"

@@ -15,10 +15,10 @@ shell patterns.
 - ``release [PATTERN]``: end that hold, or all holds and delays.
 - ``at SITE [N]``: work, waiting if necessary, until just before the Nth request that matches
   ``PROCESS:VERB:KIND``, as in ``job-controller:Create:Pod``. Any command may follow, or one for
-  that request: ``send``, ``refuse_write``, ``lose_answer``, ``slow_answer``, ``suspend_handler``,
-  ``delay``, ``crash``.
-- ``fail_once FAULT [SITE]``: settle, while each distinct request meets ``refuse_write`` or
-  ``lose_answer`` the first time that it is sent.
+  that request: ``send``, ``delay``, ``crash``, or a fault of a request or its handler, such as
+  ``refuse_write``, ``lose_answer``, ``slow_answer`` or ``suspend_handler``.
+- ``fail_once FAULT [SITE]``: settle, while each distinct request meets a fault such as
+  ``refuse_write`` or ``lose_answer`` the first time that it is sent.
 - ``edit N``, ``revert N``: make or undo one of the cluster's edits.
 - ``requests``: send the configured HTTP requests in order, and settle after each write.
 - ``order N``: components take their turns in another order.
@@ -50,7 +50,7 @@ from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
-from wavetank.model.cluster.failures import Crash, CrashNode, CutNode, HealNode
+from wavetank.model.cluster.failures import HealNode, OfNode, OfProcess
 from wavetank.model.cluster.leadership import Campaign
 from wavetank.model.cluster.process_actions import (
     MAX_CATCH_UP_RECONCILES,
@@ -64,6 +64,7 @@ from wavetank.model.cluster.process_actions import (
 )
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import OfApiServer
+from wavetank.model.fault_impact import stops
 from wavetank.model.interface import Action, Row
 from wavetank.model.semantic_types import ProcessName
 from wavetank.search.generation.clusters import GeneratedCluster
@@ -74,6 +75,7 @@ from wavetank.search.scenarios.combinations import (
     describe_edit_detail,
     disturbances_per_phase,
 )
+from wavetank.search.scenarios.fault_commands import HANDLER_FAULTS, RESPONSE_DELAYS
 from wavetank.search.walks.action_sampler import ActionSampler
 from wavetank.search.walks.random_walk import draw_swarm_weights, run_episode
 
@@ -85,7 +87,7 @@ MAX_AT_COMMAND_ROUNDS = 7
 
 STOP_COMMAND = "stop"
 
-_DELAYING_COMMANDS = ("delay", "slow_answer", "suspend_handler")
+_DELAYING_COMMANDS = ("delay", *RESPONSE_DELAYS, *HANDLER_FAULTS)
 """The commands after which a request makes no progress until ``release``."""
 
 
@@ -267,15 +269,15 @@ class ScenarioPlayer:
             action = actions[nth % len(actions)]
             self._note(row.name, describe_action_detail(plane, action))
             self._perform((action,))
-            if isinstance(action, CrashNode | CutNode):
+            if isinstance(action, OfNode) and stops(action, "node"):
                 self.holds = (*self.holds, f"node:{action.node}")
 
     def _disturb_request(self, name: str, send: Send, site: str) -> bool:
         """Apply a command to the request that ``at`` stopped at, and return whether it applies."""
         row, plane = self._rows.get(name), self.run.state
         program = self._program_of(send)
-        if name == "crash":
-            self._force(Crash(send.process))
+        if row and issubclass(row.action, OfProcess) and stops(row.action, "process"):
+            self._force(row.action(send.process))
         elif row and issubclass(row.action, OfProgram):
             self._force(row.action(send.process, send.key))
         elif name != "delay":

@@ -12,10 +12,11 @@ from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
+from wavetank.model.cluster.failures import OfNode, OfProcess
 from wavetank.model.cluster.kubectl import parse_workload_name
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.users import RollOut
+from wavetank.model.fault_impact import stops
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Row
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -59,7 +60,12 @@ def request_faults(rows: Iterable[Row[Any]], state: Any, process: str) -> list[A
 
 def request_fault_rules(rows: Iterable[Row[Any]], state: Any) -> list[Row[Any]]:
     """Return the remaining faults whose effect depends on which request they hit."""
-    return [r for r in rows if issubclass(r.action, OfProgram | Crash) and r.allowed(state)]
+    return [
+        row
+        for row in rows
+        if (issubclass(row.action, OfProgram) or stops(row.action, "process"))
+        and row.allowed(state)
+    ]
 
 
 def is_unaffected_by_step(disturbance: Action, actor: str) -> bool:
@@ -72,9 +78,11 @@ def is_unaffected_by_step(disturbance: Action, actor: str) -> bool:
 
 def process_stopped_by(disturbance: object) -> str | None:
     """Return the process that a fault stops or cuts off, or None if it is of another kind."""
-    if isinstance(disturbance, CrashNode | CutNode):
+    if isinstance(disturbance, OfNode) and stops(disturbance, "node"):
         return kubelet_process_name(disturbance.node)
-    return disturbance.process if isinstance(disturbance, Crash) else None
+    if isinstance(disturbance, OfProcess) and stops(disturbance, "process"):
+        return disturbance.process
+    return None
 
 
 def _actions_per_distinct_target(

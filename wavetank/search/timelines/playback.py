@@ -16,9 +16,10 @@ from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import OfPod
-from wavetank.model.cluster.failures import Crash, LoseAnswer
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
+from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.fault_impact import impact_of
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_process_name
 from wavetank.search.timelines.disturbances import request_fault_rules
@@ -75,7 +76,7 @@ class InjectionPoints:
         self._subject, run = subject, subject.run
         rules = request_fault_rules(subject.rules, run.state)
         self._has_request_faults = bool(rules)
-        self._fails_requests = any(row.action is not Crash for row in rules)
+        self._fails_requests = any(issubclass(row.action, OfProgram) for row in rules)
         self._sites: Counter[str] = Counter()
         self._count = 0
         self._changed: SchedulePoint | None = (
@@ -205,7 +206,7 @@ def apply_disturbance(
     elif why_not_enabled(subject.run.model, subject.run.state, disturbance) is None:
         before = control_plane_of(subject.run.state)
         subject.take(disturbance)
-        if isinstance(disturbance, LoseAnswer):
+        if isinstance(disturbance, OfProgram) and impact_of(disturbance).loses_response:
             _retry_with_stale_cache(subject, before, Send(disturbance.process, disturbance.key))
     else:
         return None

@@ -14,6 +14,7 @@ from typing import Any, Generic, TypeVar
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
+from wavetank.model.fault_impact import request_failures
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.walks.checkpoints import MAX_CHECKPOINT_SITES
@@ -50,8 +51,6 @@ class StrategyMix:
     - ``plain_first``: actions of the plain walk before pacing starts; it finds shallow bugs sooner.
     - ``calm``: recovery actions per step, besides those of the phases that paced runs trigger.
     - ``rounds``: fair rounds until the system is operational, for example has a leader.
-    - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
-      configurations.
     - ``kept_states``: the limit on the states stored for all configurations together, or None.
     """
 
@@ -59,12 +58,11 @@ class StrategyMix:
     plain_first: int = 0
     recovery_share: float = 0.5
     rounds: int = 0
-    failures: tuple[str, ...] = ()
     kept_states: int | None = None
 
 
 STRATEGY_MIXES = {
-    "kube": StrategyMix(2, 100, 0.04, failures=("refuse write", "lose answer"), kept_states=5000),
+    "kube": StrategyMix(2, 100, 0.04, kept_states=5000),
     "raft": StrategyMix(0.25, 1500, 0.25, rounds=6),
 }
 """Work division by component; the first one that a model has applies.
@@ -120,7 +118,8 @@ class MultiConfigWalk(Generic[W]):
         self._pools: list[tuple[Any, RunPool[W]]] = []
         self._kept_states = kept_states or strategy_mix_of(self._model).kept_states
         alone = len(configs) == 1
-        faults = () if swarm is None else strategy_mix_of(self._model).failures
+        failures = () if swarm is None else request_failures(self._model.rules)
+        faults = tuple(str(row.fault) for row in failures)
         waiting = (
             MAX_CHECKPOINT_SITES
             if kept_states is None

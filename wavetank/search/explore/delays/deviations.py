@@ -1,19 +1,19 @@
 """Deviations from the fair schedule: what may happen in place of its next step.
 
-The step's lane may be delayed, or a fault may happen if its budget allows. Faults of a process,
-request or watch strike the one that is about to act. Every instance of any other fault (of a node,
+The step's lane may be delayed, or a fault may happen if its budget allows. A crash, or a fault of
+a request or watch, hits the one that is about to act. Every instance of any other fault (of a node,
 an API server or a container, or one defined by the user) may happen before every step.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from attrs import frozen
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.failures import BreakWatch, Crash, LoseAnswer, RefuseWrite, SlowAnswer
 from wavetank.model.cluster.process_actions import Receive, Send
+from wavetank.model.fault_impact import impact_of, stops
 from wavetank.model.interface import Action, Rule
 from wavetank.search.explore.delays.scheduler import FairScheduler, lane_of, process_of
 
@@ -34,7 +34,7 @@ class Deviation:
         if self.fault is not None:
             scheduler.run.step(self.fault)
             scheduler.changed = True
-        if self.fault is None or isinstance(self.fault, SlowAnswer):
+        if self.fault is None or impact_of(self.fault).delays_response:
             scheduler.delay(self.step, self.seconds)
 
     def sentence(self) -> str:
@@ -64,14 +64,15 @@ def deviations_at(
 def _fault_candidates(
     plane: ControlPlane, step: Action, rule: Rule[ControlPlane]
 ) -> Iterator[Action]:
-    kind = rule.action
-    if kind is Crash:
+    kind: Callable[..., Action] = rule.action
+    target = impact_of(kind).target
+    if stops(kind, "process"):
         if (process := process_of(step)) is not None:
-            yield Crash(process)
-    elif kind is BreakWatch:
+            yield kind(process)
+    elif target == "watch":
         if isinstance(step, Receive):
-            yield BreakWatch(step.informer)
-    elif issubclass(kind, LoseAnswer | RefuseWrite | SlowAnswer):
+            yield kind(step.informer)
+    elif target == "request":
         if isinstance(step, Send):
             yield kind(step.process, step.key)
     else:
