@@ -1,0 +1,108 @@
+"""The recipes for a new fault and a new field work when applied to a copy of the source."""
+
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import blocks
+from tests.docs.test_code_blocks import run
+from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
+
+DIFFS = {
+    block.text.split()[1]: block.text
+    for block in blocks(ROOT / "CONTRIBUTING.md")
+    if block.language == "diff"
+}
+"""Each diff of the page, by the file that it changes."""
+
+FAULTS = "model/cluster/failures.py"
+KUBELET = "model/kubelet/termination.py"
+REFERENCE_CHECK = "invariants/reference/apps/deployment_syncs.py"
+
+MORE_FAULTS = f"""--- {FAULTS}
+@@
++@frozen
++class KernelPanic(OfNode):
++    affects = Impact("node", stops=True, counts_as="crash node")
++
++
++@frozen
++class BadGateway(OfProgram):
++    affects = Impact("request", takes_effect=True, response=Response(502, "BadGateway", "EOF"))
++
++
+ @frozen
+ class CutNode(OfNode):
+@@
+         request_fault("slow answer", SlowAnswer),
++        request_fault("bad_gateway", BadGateway),
++        fault_rule(
++            "kernel_panic",
++            KernelPanic,
++            lambda plane, action: power_off_node(cast, plane, action.node, "the kernel panicked"),
++            _node_domains,
++            _why_not_power_off,
++        ),
+"""
+
+DEPLOYMENT = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  podReplacementPolicy: TerminationComplete
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: "web:1"}]}
+"""
+
+
+@pytest.fixture
+def source(tmp_path: Path) -> Path:
+    for name in ("wavetank", "model", "invariants", "examples"):
+        shutil.copytree(ROOT / name, tmp_path / name)
+    return tmp_path
+
+
+def apply_diff(diff: str, source: Path) -> None:
+    """Apply a diff whose hunks have no line numbers, and match exactly one place each."""
+    header, *hunks = diff.split("@@\n")
+    path = source / header.split()[1]
+    text = path.read_text(encoding="utf-8")
+    for hunk in hunks:
+        old, new = ("\n".join(re.findall(rf"(?m)^[ {sign}](.*)", hunk)) for sign in "-+")
+        assert text.count(old) == 1, f"{header}{old}"
+        text = text.replace(old, new)
+    path.write_text(text, encoding="utf-8")
+
+
+def test_every_consumer_finds_a_fault_that_is_declared_in_one_file(source):
+    apply_diff(DIFFS[FAULTS], source)
+    apply_diff(MORE_FAULTS, source)
+    shutil.copy(Path(__file__).with_name("new_fault_checks.py"), source)
+    code, printed = run("python -m pytest -q new_fault_checks.py", source)
+    assert code == 0, printed
+    apply_diff(DIFFS[KUBELET], source)
+
+
+def test_a_new_field_changes_rollouts_and_needs_its_reference_check(source):
+    for path in DIFFS.keys() - {FAULTS, KUBELET, REFERENCE_CHECK}:
+        apply_diff(DIFFS[path], source)
+    (source / "web.yaml").write_text(DEPLOYMENT)
+    hunt = "wavetank hunt web.yaml --start-converged --user-operations rollout --steps 1500"
+    code, printed = run(f"{hunt} --jobs 1 --no-save", source)
+    assert code == 1 and "deployment_scales_replicasets_per_strategy" in printed, printed
+
+    apply_diff(DIFFS[REFERENCE_CHECK], source)
+    code, printed = run(f"{hunt} --jobs 1 --no-save", source)
+    assert code == 0, printed
+
+    (source / "web.yaml").write_text(DEPLOYMENT.replace("TerminationComplete", "Never"))
+    code, printed = run(hunt, source)
+    assert code == 2 and "TerminationComplete" in printed, printed
