@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from wavetank.model.evolve import evolve
+from wavetank.model.fault_impact import impact_of
 from wavetank.model.faults import Faults, FaultStep, fault_rule
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import (
@@ -34,7 +35,8 @@ def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
     """
     declared, fault = rule.step, rule.fault
     assert isinstance(declared, FaultStep) and fault is not None
-    lent = {row.fault: _INEXHAUSTIBLE_BUDGET for row in model.rules if row.fault}
+    impacts = {row.fault: impact_of(row.action) for row in model.rules if row.fault}
+    lent = dict.fromkeys(impacts, _INEXHAUSTIBLE_BUDGET)
 
     def with_ample_budgets(state: Any) -> Any:
         return evolve(state, faults=Faults(FrozenMap({**state.faults.left, **lent})))
@@ -55,11 +57,9 @@ def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
         if not isinstance(done, Transition):
             raise TypeError(f"step must return a Transition(state), not {type(done).__name__}")
         faults = state.faults
-        for name in lent:
-            faults = faults.with_indirect(
-                name,
-                _INEXHAUSTIBLE_BUDGET - done.state.faults.left.get(name, _INEXHAUSTIBLE_BUDGET),
-            )
+        for name, impact in impacts.items():
+            count = _INEXHAUSTIBLE_BUDGET - done.state.faults.left.get(name, _INEXHAUSTIBLE_BUDGET)
+            faults = faults.with_indirect(name, count).with_excused_as(name, impact, count)
         return Transition(evolve(done.state, faults=faults), done.observed)
 
     return fault_rule(
