@@ -20,9 +20,6 @@ from wavetank.model.values import frozen
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import InjectedFault
 
-_OPERATIONS_KEY, _FAULTS_KEY = "errands", "oddities"
-"""The keys under which traces of every release store the user operations and the faults."""
-
 
 @frozen
 class OperatorPlan:
@@ -49,12 +46,8 @@ def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
         )
         for each in plan.operations
     )
-    stored = {
-        "seed": plan.seed,
-        _OPERATIONS_KEY: [asdict(each) for each in operations],
-        _FAULTS_KEY: [asdict(each) for each in plan.faults],
-    }
-    made_by = {**trace.made_by, "operator": operator, "plan": to_canonical_json(stored)}
+    plan = evolve(plan, operations=tuple(operations))
+    made_by = {**trace.made_by, "operator": operator, "plan": to_canonical_json(asdict(plan))}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 
 
@@ -64,8 +57,8 @@ def plan_from_trace(trace: Trace, where: str) -> OperatorPlan:
     try:
         return OperatorPlan(
             int(data["seed"]),
-            tuple(UserOperation(**each) for each in data[_OPERATIONS_KEY]),
-            tuple(InjectedFault(**each) for each in data[_FAULTS_KEY]),
+            tuple(UserOperation(**each) for each in data["errands"]),
+            tuple(InjectedFault(**each) for each in data["oddities"]),
         )
     except (TypeError, KeyError, ValueError):
         raise BadInput(
