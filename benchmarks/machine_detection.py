@@ -38,7 +38,9 @@ def test_machine(monkeypatch: Any) -> None:
         def _shrunk(self, found: Any) -> NoReturn:
             raise _Found(found.run, time.process_time())
 
-    monkeypatch.setattr("wavetank.stateful.generated.shrink_scenario", lambda found, _: found.run)
+    monkeypatch.setattr(
+        "wavetank.stateful.options.generated_clusters.shrink_scenario", lambda found, _: found.run
+    )
     case = Machine.TestCase
     case.settings = settings(case.settings, max_examples=10**9)
     try:

@@ -67,7 +67,7 @@ def time_singles(folder, workloads, faults):
     from wavetank.manifests.inventory.configuration import load_manifest_model
     from wavetank.search.timelines.search import SearchStage, TimelineSearch
     from wavetank.search.timelines.target import TimelineTarget
-    from wavetank.stateful.overhead import reduced_gc_frequency
+    from wavetank.stateful.support.overhead import reduced_gc_frequency
 
     path = folder / "app.yaml"
     path.write_text("---".join(WORKLOAD.replace("NAME", f"app{n}") for n in range(workloads)))

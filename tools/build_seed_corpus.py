@@ -53,7 +53,7 @@ from wavetank.search.scenarios.seed_corpus import (
     format_scenarios,
     seed_tiers,
 )
-from wavetank.stateful.overhead import reduced_gc_frequency
+from wavetank.stateful.support.overhead import reduced_gc_frequency
 
 T = TypeVar("T")
 

@@ -71,7 +71,7 @@ def run_test(machine, examples=1, number=0, **more):
 @pytest.fixture
 def whole_search(monkeypatch):
     """The timelines of a test with one random run are not cut short."""
-    monkeypatch.setattr("wavetank.stateful.timelines.STEPS_PER_RULE", 84_000)
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 84_000)
 
 
 def counterexample(machine, **more):

@@ -16,8 +16,8 @@ from hypothesis.stateful import (
 from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
-from wavetank.stateful.scripts import MachineScript
-from wavetank.stateful.strategy_values import choose_example
+from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.support.strategy_values import choose_example
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

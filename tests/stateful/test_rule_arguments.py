@@ -16,8 +16,12 @@ import attrs
 import pytest
 
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.stateful.rule_arguments import UnusableArguments, dump_arguments, load_arguments
-from wavetank.stateful.scripts import DrawnValues
+from wavetank.stateful.execution.scripts import DrawnValues
+from wavetank.stateful.traces.rule_arguments import (
+    UnusableArguments,
+    dump_arguments,
+    load_arguments,
+)
 
 CONSTRUCTED = []
 

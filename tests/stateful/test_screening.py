@@ -15,9 +15,10 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
-from wavetank.stateful import KubeMachine, screening
-from wavetank.stateful.scenario_draws import read_scenario_draws, write_scenario_draws
+from wavetank.stateful import KubeMachine
+from wavetank.stateful.options import screening
 from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.support.stored_draws import read_scenario_draws, write_scenario_draws
 
 BRIEF = settings(max_examples=4, stateful_step_count=1, deadline=None, database=None)
 PLAIN = [Scenario({"subject": "deployment"}, (f"work {steps}",)) for steps in range(9)]
@@ -29,8 +30,8 @@ def corpus(monkeypatch):
     """The seeds that machines screen. Their runs draw simple clusters instead of other seeds."""
     seeds = []
     monkeypatch.setattr(screening, "shuffled_seeds", lambda random: list(seeds))
-    monkeypatch.setattr("wavetank.stateful.generated.shipped_seeds", lambda: PLAIN)
-    monkeypatch.setattr("wavetank.stateful.generated.SEED_START_SHARE", 1)
+    monkeypatch.setattr("wavetank.stateful.options.generated_clusters.shipped_seeds", lambda: PLAIN)
+    monkeypatch.setattr("wavetank.stateful.options.generated_clusters.SEED_START_SHARE", 1)
     return seeds
 
 

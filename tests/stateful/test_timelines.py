@@ -108,7 +108,7 @@ def test_a_rule_is_called_just_before_a_timer(app):
 
 @pytest.mark.slow
 def test_a_short_crash_is_aimed_at_the_process_whose_timer_is_due(app, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.timelines.STEPS_PER_RULE", 8000)
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 8000)
 
     class Reports(app(CRON_JOB)):
         faults = {"crash_process": 1}
@@ -202,7 +202,7 @@ def test_the_example_database_replays_a_timeline_without_the_search(app, monkeyp
 
     stored = {"database": InMemoryExampleDatabase(), "derandomize": False}
     first = counterexample(Crash, **stored)
-    monkeypatch.setattr("wavetank.stateful.timelines.TimelineSearch", None)
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.TimelineSearch", None)
     assert counterexample(Crash, **stored).actions == first.actions
 
 
@@ -220,7 +220,7 @@ def test_a_pass_counts_the_timelines(app):
 
 
 def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.timelines.STEPS_PER_RULE", 480)
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 480)
 
     class Hurried(app(deployment())):
         faults = {"crash_process": 1}

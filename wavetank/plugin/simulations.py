@@ -14,7 +14,7 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.model.cluster.clock import PassTime
 from wavetank.stateful import ClusterMachine, KubeMachine
-from wavetank.stateful.script_replay import initialize_without_hypothesis
+from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.statistics import NothingTested
 
 _MACHINES_KEY = pytest.StashKey[list[ClusterMachine[Any]]]()

@@ -16,6 +16,7 @@ May import: ``core``, ``manifests``, ``search`` and ``report``.
 """
 
 from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.execution.own_invariants import within_seconds
 from wavetank.stateful.kubectl import Kubectl, RejectedRequestWarning
 from wavetank.stateful.machines import (
     ClusterMachine,
@@ -25,7 +26,6 @@ from wavetank.stateful.machines import (
     NetworkMachine,
     RaftMachine,
 )
-from wavetank.stateful.own_invariants import within_seconds
 
 __all__ = [
     "ClusterMachine",

@@ -26,9 +26,9 @@ from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.search.walks.corpus import corpus_sequences, read_corpus
 from wavetank.search.walks.pool import RunPool
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.scripted_machine import build_violation_error
-from wavetank.stateful.scripts import MachineFailure
-from wavetank.stateful.setup import MachineSetup, setup_from_run
+from wavetank.stateful.execution.execution import build_violation_error
+from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.options.setup import MachineSetup, setup_from_run
 
 register()  # needed when Hypothesis's plugin loading is disabled
 

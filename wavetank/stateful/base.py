@@ -27,14 +27,22 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.core.variants.restrictions import fault_named
 from wavetank.model.interface import Action, Row
-from wavetank.stateful.budgets import allow_extra_fault
-from wavetank.stateful.machine_shrinking import without_shrinking
-from wavetank.stateful.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
-from wavetank.stateful.real_steps import UncachedStepRunner
-from wavetank.stateful.script_replay import rerun_script
-from wavetank.stateful.scripted_machine import ScriptedMachine
-from wavetank.stateful.scripts import EntryActionSpan, InvalidScript, MachineFailure, MachineScript
-from wavetank.stateful.setup import MachineSetup, load_machine_setup, without_builtin_invariants
+from wavetank.stateful.execution.budgets import allow_extra_fault
+from wavetank.stateful.execution.execution import ScriptedMachine
+from wavetank.stateful.execution.script_replay import rerun_script
+from wavetank.stateful.execution.scripts import (
+    EntryActionSpan,
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+)
+from wavetank.stateful.options.setup import (
+    MachineSetup,
+    load_machine_setup,
+    without_builtin_invariants,
+)
+from wavetank.stateful.phases.real_components import UncachedStepRunner
+from wavetank.stateful.phases.shrinking import without_shrinking
 from wavetank.stateful.statistics import (
     KubectlCallStats,
     count_failure,
@@ -45,9 +53,10 @@ from wavetank.stateful.statistics import (
     reset_totals,
     totals_of,
 )
+from wavetank.stateful.support.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
 
 if TYPE_CHECKING:
-    from wavetank.stateful.generated import RunStart, RunStartGenerator
+    from wavetank.stateful.options.generated_clusters import RunStart, RunStartGenerator
 
 W = TypeVar("W")
 
@@ -180,7 +189,7 @@ class ModelMachine(ScriptedMachine[W]):
 
     def _starts_for(self, setup: MachineSetup) -> RunStartGenerator:
         """Return the source of one test's starts. Only the last test's is kept."""
-        from wavetank.stateful.generated import RunStartGenerator
+        from wavetank.stateful.options.generated_clusters import RunStartGenerator
 
         starts = ModelMachine._last_starts
         if starts is None or starts.base is not setup:

@@ -31,7 +31,7 @@ from wavetank.model.cluster.users import (
     configured_objects_by_name,
 )
 from wavetank.model.interface import Action, Observation
-from wavetank.stateful.budgets import allow_extra_operation
+from wavetank.stateful.execution.budgets import allow_extra_operation
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

@@ -22,11 +22,11 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.kubectl import Kubectl
-from wavetank.stateful.machine_traces import run_in_hypothesis_test
-from wavetank.stateful.real_steps import RealProgramSchedule, replay_real_trace
-from wavetank.stateful.scripts import MachineFailure
-from wavetank.stateful.timelines import MachineTimelineSearch
+from wavetank.stateful.phases.real_components import RealProgramSchedule, replay_real_trace
+from wavetank.stateful.phases.timelines import MachineTimelineSearch
+from wavetank.stateful.traces.machine_traces import run_in_hypothesis_test
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult

@@ -18,12 +18,12 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
-from wavetank.stateful.scripts import RuleInvocation
+from wavetank.stateful.execution.scripts import RuleInvocation
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
     from wavetank.stateful.base import ModelMachine
-    from wavetank.stateful.setup import MachineSetup
+    from wavetank.stateful.options.setup import MachineSetup
 
 MAX_LISTED = 4
 """Most built-in coverage targets, and most rejections, that a summary lists."""

@@ -16,7 +16,7 @@ from wavetank.search.generation.snapshots import snapshot_cases
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import seed_tiers, seeds_for_real_components
 from wavetank.search.scenarios.shrink import shrink_scenario
-from wavetank.stateful.screening import BatchedScenarioSearch
+from wavetank.stateful.options.screening import BatchedScenarioSearch
 
 SEEDS = {each.name: each for each in seed_tiers()[0]}
 SNAPSHOTS = [name for name, each in SEEDS.items() if each.is_snapshot]
@@ -54,7 +54,7 @@ def test_a_machines_own_checks_see_no_snapshot():
         return screening.find_failure(1, lambda outcome: outcome.scenario.is_snapshot)
 
     seed = SEEDS["batch/time_to_live"]
-    with patch("wavetank.stateful.screening.shuffled_seeds", lambda random: [seed]):
+    with patch("wavetank.stateful.options.screening.shuffled_seeds", lambda random: [seed]):
         assert first_snapshot(False) and not first_snapshot(True)
 
 

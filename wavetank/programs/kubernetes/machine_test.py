@@ -31,18 +31,22 @@ from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timeline
-from wavetank.stateful.machine_traces import attach_trace, failure_evidence, run_in_hypothesis_test
+from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure
 from wavetank.stateful.machines import KubeMachine
-from wavetank.stateful.real_steps import (
+from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,
     new_machine_instance,
     play_plan,
     replay_real_trace,
 )
-from wavetank.stateful.scripts import InvalidScript, MachineFailure
+from wavetank.stateful.phases.timelines import MachineTimelineTarget
 from wavetank.stateful.statistics import NothingTested, count_timeline, totals_of
-from wavetank.stateful.timelines import MachineTimelineTarget
+from wavetank.stateful.traces.machine_traces import (
+    attach_trace,
+    failure_evidence,
+    run_in_hypothesis_test,
+)
 
 DRIVER_NAME = "pytest --tank-real"
 

@@ -15,21 +15,21 @@ from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.recovery import run_recovery_phase
 from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealComponentReplay
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
-from wavetank.stateful.machine_traces import (
-    failure_evidence,
-    run_in_hypothesis_test,
-    script_from_trace,
-)
-from wavetank.stateful.real_steps import (
+from wavetank.stateful.execution.script_replay import repeat_call_if_enabled
+from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
+from wavetank.stateful.options.setup import MachineSetup
+from wavetank.stateful.phases.real_components import (
     UncachedStepRunner,
     new_machine_instance,
     recover_and_tear_down,
     run_and_capture_failure,
     turn_lengths,
 )
-from wavetank.stateful.script_replay import repeat_call_if_enabled
-from wavetank.stateful.scripts import InvalidScript, RuleInvocation
-from wavetank.stateful.setup import MachineSetup
+from wavetank.stateful.traces.machine_traces import (
+    failure_evidence,
+    run_in_hypothesis_test,
+    script_from_trace,
+)
 
 
 class RealComponentTurns(UncachedStepRunner):

@@ -19,13 +19,18 @@ from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
-from wavetank.stateful.argument_shrinking import shrink_arguments
-from wavetank.stateful.machine_traces import attach_trace
-from wavetank.stateful.script_replay import rerun_script
-from wavetank.stateful.scripts import MachineFailure, MachineScript, RuleInvocation, shrink_entries
+from wavetank.stateful.execution.script_replay import rerun_script
+from wavetank.stateful.execution.scripts import (
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+    shrink_entries,
+)
+from wavetank.stateful.phases.argument_shrinking import shrink_arguments
+from wavetank.stateful.traces.machine_traces import attach_trace
 
 if TYPE_CHECKING:
-    from wavetank.stateful.scripted_machine import ScriptedMachine
+    from wavetank.stateful.execution.execution import ScriptedMachine
 
 MAX_SHRINK_STEPS = 15_000
 """Actions that each part of shrinking may execute. A limit in steps keeps it deterministic."""

@@ -8,8 +8,8 @@ from typing import Any
 from hypothesis.stateful import Bundle
 
 from wavetank.model.interface import Action
-from wavetank.stateful.scripts import DrawnValues, RuleInvocation, ShrinkAttempt
-from wavetank.stateful.strategy_values import simplest_value
+from wavetank.stateful.execution.scripts import DrawnValues, RuleInvocation, ShrinkAttempt
+from wavetank.stateful.support.strategy_values import simplest_value
 
 ScriptEntries = tuple[Action | RuleInvocation, ...]
 

@@ -35,18 +35,18 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action
-from wavetank.stateful.rule_arguments import (
-    UnusableArguments,
-    describe_argument,
-    dump_arguments,
-    load_arguments,
-)
-from wavetank.stateful.scripts import (
+from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     InvalidScript,
     MachineFailure,
     MachineScript,
     RuleInvocation,
+)
+from wavetank.stateful.traces.rule_arguments import (
+    UnusableArguments,
+    describe_argument,
+    dump_arguments,
+    load_arguments,
 )
 
 T = TypeVar("T")

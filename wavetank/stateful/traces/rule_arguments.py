@@ -37,7 +37,7 @@ from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.plain_classes import CACHED_HASH_SLOT
 from wavetank.model.stored_names import stored_qualified_name
-from wavetank.stateful.scripts import DrawnValues
+from wavetank.stateful.execution.scripts import DrawnValues
 
 _OBJECT, _INSTANCE, _TUPLE = "<object>", "<instance>", "<tuple>"
 _LITERAL_TYPES = (type(None), bool, int, str, bytes)

@@ -32,10 +32,8 @@ from wavetank.search.timelines.search import (
 )
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
 from wavetank.search.timelines.timeline import RuleChoice, Timeline
-from wavetank.stateful.overhead import exclude_from_deadline, reset_hypothesis_targets
-from wavetank.stateful.scenario_draws import DrawFunction, read_text_draws, write_text_draws
-from wavetank.stateful.script_replay import call_without_hypothesis, new_replay_machine
-from wavetank.stateful.scripts import (
+from wavetank.stateful.execution.script_replay import call_without_hypothesis, new_replay_machine
+from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
     MachineScript,
@@ -44,7 +42,9 @@ from wavetank.stateful.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.statistics import count_timeline, totals_of
-from wavetank.stateful.strategy_values import MAX_EXAMPLES, choose_example
+from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
+from wavetank.stateful.support.stored_draws import DrawFunction, read_text_draws, write_text_draws
+from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine

@@ -16,18 +16,18 @@ from hypothesis.stateful import Bundle
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Action
-from wavetank.stateful.overhead import reset_hypothesis_targets
-from wavetank.stateful.scripts import (
+from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
     MachineScript,
     RuleInvocation,
     is_test_failure,
 )
+from wavetank.stateful.support.overhead import reset_hypothesis_targets
 
 if TYPE_CHECKING:
-    from wavetank.stateful.machine_shrinking import ShrinkSession
-    from wavetank.stateful.scripted_machine import ScriptedMachine
+    from wavetank.stateful.execution.execution import ScriptedMachine
+    from wavetank.stateful.phases.shrinking import ShrinkSession
 
 M = TypeVar("M", bound="ScriptedMachine[Any]")
 

@@ -37,7 +37,7 @@ from wavetank.manifests.inventory.configuration import load_manifest_model
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Row
 from wavetank.search.timelines.target import user_invariant_checker
-from wavetank.stateful.selection import select_user_invariants
+from wavetank.stateful.options.selection import select_user_invariants
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""

@@ -34,10 +34,14 @@ from wavetank.search.scenarios.player import ScenarioPlayer
 from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
-from wavetank.stateful.overhead import exclude_from_deadline, skip_wavetank_constant_scan
-from wavetank.stateful.scenario_draws import DrawFunction, read_scenario_draws, write_scenario_draws
-from wavetank.stateful.screening import BatchedScenarioSearch
-from wavetank.stateful.setup import MachineSetup, setup_with_config
+from wavetank.stateful.options.screening import BatchedScenarioSearch
+from wavetank.stateful.options.setup import MachineSetup, setup_with_config
+from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
+from wavetank.stateful.support.stored_draws import (
+    DrawFunction,
+    read_scenario_draws,
+    write_scenario_draws,
+)
 
 SCREENED_STEPS_PER_RULE = 20
 """Steps of scenarios that a test screens for each rule that its settings allow."""

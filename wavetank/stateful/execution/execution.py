@@ -31,25 +31,25 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
-from wavetank.stateful.machine_shrinking import (
-    shrink_failure,
-    stop_hypothesis_shrinking,
-    without_shrinking,
-)
-from wavetank.stateful.machine_traces import replay_on_machine, shrink_on_machine
-from wavetank.stateful.own_invariants import UserInvariantChecker, invariant_deadlines
-from wavetank.stateful.script_replay import (
+from wavetank.stateful.execution.own_invariants import UserInvariantChecker, invariant_deadlines
+from wavetank.stateful.execution.script_replay import (
     SCRIPT_BEING_REPLAYED,
     run_script_on_new_machine,
     script_replay_context,
 )
-from wavetank.stateful.scripts import (
+from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     MachineFailure,
     MachineScript,
     RuleInvocation,
     is_test_failure,
 )
+from wavetank.stateful.phases.shrinking import (
+    shrink_failure,
+    stop_hypothesis_shrinking,
+    without_shrinking,
+)
+from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
 
 W = TypeVar("W")
 T = TypeVar("T")

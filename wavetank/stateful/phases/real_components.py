@@ -30,14 +30,19 @@ from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
-from wavetank.stateful.machine_traces import failure_evidence
-from wavetank.stateful.script_replay import script_replay_context
-from wavetank.stateful.scripts import InvalidScript, MachineFailure, MachineScript, is_test_failure
-from wavetank.stateful.timelines import MachineTimelineTarget
+from wavetank.stateful.execution.script_replay import script_replay_context
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+    is_test_failure,
+)
+from wavetank.stateful.phases.timelines import MachineTimelineTarget
+from wavetank.stateful.traces.machine_traces import failure_evidence
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine
-    from wavetank.stateful.setup import MachineSetup
+    from wavetank.stateful.options.setup import MachineSetup
 
 T = TypeVar("T")
 
