@@ -17,6 +17,7 @@ from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.execution.recovery import end_run
 
 
 class Running(KubeMachine):
@@ -104,7 +105,8 @@ def _value(machine, argument):
 
 def allowed_disturbances(machine):
     """Return the faults and user operations that the options allow now, with their names."""
-    rows = dict.fromkeys((*machine._setup.faults, *machine._setup.user_operations))
+    setup = machine._wavetank.setup
+    rows = dict.fromkeys((*setup.faults, *setup.user_operations))
     return [(row.name, action) for row in rows for action in row.enabled(machine.state)]
 
 
@@ -126,7 +128,7 @@ def call(name, /, **arguments):
     """A call of one of the machine's own rules."""
 
     def run(machine):
-        rule = machine._definitions.rules[name]
+        rule = machine._wavetank.definitions.rules[name]
         if not all(condition(machine) for condition in rule.preconditions):
             raise Impossible(f"the precondition of {name} is false")
         getattr(machine, name)(**{k: _value(machine, v) for k, v in arguments.items()})
@@ -188,4 +190,4 @@ def take(action):
 
 def finish():
     """The end of a run: the recovery phase, then ``teardown``."""
-    return Step(lambda machine: machine._end(), ends=True)
+    return Step(lambda machine: end_run(machine._wavetank), ends=True)

@@ -227,7 +227,7 @@ def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
         max_disturbances = 0
 
         def teardown(self):
-            assert self.current_run.checker is self._setup.start.checker
+            assert self.current_run.checker is self._wavetank.setup.start.checker
 
     run_test(Shop)
 

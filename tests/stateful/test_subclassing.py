@@ -27,6 +27,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
 from wavetank.stateful.any_model import machine_for
+from wavetank.stateful.options.setup import load_machine_setup
 
 JOB = """
 apiVersion: batch/v1
@@ -40,7 +41,7 @@ spec:
 
 @pytest.fixture(autouse=True)
 def _keep_out_of_the_summary(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.base.count_run", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.hypothesis_hooks.count_run", lambda *_: None)
 
 
 def run(machine, examples=40):
@@ -208,7 +209,7 @@ def test_a_rules_own_operations_and_faults_are_outside_the_limits():
     trace = replayable_failure_trace(Busy, pytest.fail.Exception)
     assert trace.evidence[-1] == "Failed: all done"
     model = model_named("kube")
-    without_the_class = Run(model, trace.config, Busy._setup_for(None).start.checker)
+    without_the_class = Run(model, trace.config, load_machine_setup(Busy).start.checker)
     for action in trace.actions:
         assert not without_the_class.step(action)
     assert without_the_class.state.objects(Job)[0].status.succeeded == 1

@@ -14,6 +14,8 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Model
 from wavetank.stateful.any_model import machine_for
+from wavetank.stateful.execution.random_steps import take_drawn_action
+from wavetank.stateful.hypothesis_hooks import run_guarded
 
 REPLACEMENTS = {"": "wavetank.machine_for"}
 
@@ -38,9 +40,12 @@ def binary_test(
     @given(st.data())
     def test(data: st.DataObject) -> None:
         machine = machine_class()
+        execution = machine._wavetank
         machine.check_invariants()
         for _ in range(steps):
-            machine._guarded(lambda: machine._take_one_of(machine._setup.any_action, data))
+            run_guarded(
+                machine, lambda: take_drawn_action(execution, execution.setup.any_action, data)
+            )
         machine.teardown()
 
     return test

@@ -14,6 +14,7 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.model.cluster.clock import PassTime
 from wavetank.stateful import ClusterMachine, KubeMachine
+from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.statistics import NothingTested
 
@@ -48,25 +49,20 @@ class SimulationFactory(ExitStack):
         if subclass.defect is not None:
             self.enter_context(put_back(defect_named(subclass.defect)))
         instance: ClusterMachine[Any] = subclass()
-        self.callback(_clean_up, instance)
+        self.callback(instance._wavetank.clean_up)
         self._machines.append(instance)
         initialize_without_hypothesis(instance)
         return instance
 
 
-def _clean_up(machine: ClusterMachine[Any]) -> None:
-    if not machine._has_torn_down:
-        machine._clean_up()
-
-
 def finish_simulations(item: pytest.Item) -> None:
     """End the machines of a test that has passed. Fail it if all their requests were rejected."""
     for machine in item.stash.get(_MACHINES_KEY, ()):
-        requests = machine._kubectl_calls
-        if requests.rejected and not requests.accepted:
+        execution, requests = machine._wavetank, machine._wavetank.kubectl_calls
+        if requests.are_all_rejected:
             raise NothingTested(f"{item.name} tested nothing: {requests.describe_rejections()}")
-        if machine._has_own_teardown():
-            machine._end()
+        if execution.definitions.has_teardown:
+            end_run(execution)
 
 
 def report_sections(item: pytest.Item) -> list[tuple[str, str]]:
@@ -76,7 +72,7 @@ def report_sections(item: pytest.Item) -> list[tuple[str, str]]:
 
 
 def _describe_machine_events(machine: ClusterMachine[Any]) -> Iterator[str]:
-    run, seconds = machine.current_run, 0
+    run, seconds = machine._wavetank.run, 0
     for action in run.actions:
         row = run.model.rule_of(action)
         if isinstance(action, PassTime):

@@ -10,13 +10,25 @@
 
     TestShop = Shop.TestCase
 
-Everything that depends on Hypothesis's state machines belongs here.
+Everything that depends on Hypothesis's state machines belongs here. Begin with ``runner.py``, which
+lists the phases of a test. Each line imports only from those below it:
+
+- ``any_model.py``, ``hunt_driver.py``: ``machine_for``, and ``wavetank hunt --driver machine``.
+- ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
+- ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
+- ``hypothesis_hooks.py``: what an instance does when Hypothesis calls it.
+- ``runner.py``: set-up, stored failures, timelines, random runs, shrinking and the report.
+- ``phases/``: one file for each of those, and their variants without the runner or with real
+  components.
+- ``traces/``, ``statistics.py``: the trace of a failure, and the summary of a pass.
+- ``execution/``: one run of one instance. Every step goes through ``execution.py``.
+- ``options/``: what a class declares, and the initial states that follow from it.
+- ``support/``: helpers for Hypothesis.
 
 May import: ``core``, ``manifests``, ``search`` and ``report``.
 """
 
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.execution.own_invariants import within_seconds
 from wavetank.stateful.kubectl import Kubectl, RejectedRequestWarning
 from wavetank.stateful.machines import (
     ClusterMachine,
@@ -26,6 +38,7 @@ from wavetank.stateful.machines import (
     NetworkMachine,
     RaftMachine,
 )
+from wavetank.stateful.options.own_invariants import within_seconds
 
 __all__ = [
     "ClusterMachine",

@@ -55,11 +55,11 @@ class Kubectl:
     """
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
-        self._machine = machine
+        self._execution = machine._wavetank
 
     @property
     def _plane(self) -> ControlPlane:
-        return control_plane_of(self._machine.state)
+        return control_plane_of(self._execution.run.state)
 
     def apply(self, manifest: str | os.PathLike[str] | Mapping[str, Any] | KubeObject) -> bool:
         """Create or update objects, given as YAML text, a path, a dict or a model object.
@@ -108,47 +108,47 @@ class Kubectl:
     @contextmanager
     def expect_rejection(self, message: str = "") -> Iterator[None]:
         """Fail unless the API server rejects a call in the block, with this text in its message."""
-        machine = self._machine
-        outer, machine._expected_rejections = machine._expected_rejections, []
+        execution = self._execution
+        outer, execution.expected_rejections = execution.expected_rejections, []
         try:
             yield
         finally:
-            rejections, machine._expected_rejections = machine._expected_rejections, outer
+            rejections, execution.expected_rejections = execution.expected_rejections, outer
         if not any(message in each for each in rejections):
             found = "; ".join(rejections) or "the API server rejected nothing"
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
 
     def _perform(self, action: Action) -> bool:
-        grant = partial(allow_extra_operation, self._machine.current_run, type(action).kind())
-        return bool(self._take(self._machine._regranted(type(action), grant), action))
+        grant = partial(allow_extra_operation, self._execution.run, type(action).kind())
+        return bool(self._take(self._execution.with_raised_limit(type(action), grant), action))
 
     def _take(self, granted: Run[Any], action: Action) -> bool | None:
         """Take the action. Return whether it changes anything, or None if it is rejected."""
-        machine, requests = self._machine, self._machine._kubectl_calls
+        execution, requests = self._execution, self._execution.kubectl_calls
         if why_not_enabled(granted.model, granted.state, action) is not None:
             requests.unchanged += 1
             return False
-        machine.current_run, earlier = granted, _pending_error_responses(granted)
-        machine._advance(action)
+        execution.run, earlier = granted, _pending_error_responses(granted)
+        execution.advance(action)
         errors = (
-            *_terminal_error_responses(machine.current_run.observed),
-            *_pending_error_responses(machine.current_run),
+            *_terminal_error_responses(execution.run.observed),
+            *_pending_error_responses(execution.run),
         )
         response = next((each for each in errors if each not in earlier), None)
-        if response is None or machine._expected_rejections is not None:
+        if response is None or execution.expected_rejections is not None:
             requests.accepted += 1
         if response is None:
             return True
         message = f"{action.sentence()}: {response.code} {response.reason}: {response.message}"
-        if machine._expected_rejections is not None:
-            machine._expected_rejections.append(message)
+        if execution.expected_rejections is not None:
+            execution.expected_rejections.append(message)
         else:
             requests.rejected[message] += 1
             warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=4)
         return None
 
     def _apply(self, obj: KubeObject) -> bool | None:
-        granted = self._machine._regranted(obj, partial(self._grant_apply, obj))
+        granted = self._execution.with_raised_limit(obj, partial(self._grant_apply, obj))
         config = getattr(granted.config, "kube", granted.config)
         name = next(
             name for name, each in configured_objects_by_name(config).items() if each == obj
@@ -158,7 +158,7 @@ class Kubectl:
     def _grant_apply(self, obj: KubeObject) -> Run[Any]:
         known = list(configured_objects_by_name(self._plane.config).values())
         granted = allow_extra_operation(
-            self._machine.current_run, Apply.kind(), () if obj in known else (obj,)
+            self._execution.run, Apply.kind(), () if obj in known else (obj,)
         )
         if not any((each.kind, key_of(each)) == (obj.kind, key_of(obj)) for each in known):
             # A new object may need controllers and informers that the run did not start with.

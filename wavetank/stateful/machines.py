@@ -2,31 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
-from attrs import astuple
 from hypothesis import strategies as st
-from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import precondition, rule
 
-from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.support.errors import BadInput
-from wavetank.core.variants.restrictions import fault_named
-from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.invariant import Kind, is_user_declared
-from wavetank.invariants.own.tracking import registered_controllers
-from wavetank.model.cluster.clock import PassTime
-from wavetank.model.identity_cache import memoize_last_call
-from wavetank.model.interface import Action
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.execution.faults import heal_faults
+from wavetank.stateful.execution.random_steps import is_any_enabled, take_drawn_action
 from wavetank.stateful.kubectl import Kubectl
-from wavetank.stateful.phases.real_components import RealProgramSchedule, replay_real_trace
-from wavetank.stateful.phases.timelines import MachineTimelineSearch
-from wavetank.stateful.traces.machine_traces import run_in_hypothesis_test
+from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.phases.real_components import replay_real_trace
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
@@ -46,12 +37,6 @@ NotReady, and for its pods to be evicted.
 
 MAX_WAITS_PER_RUN = 2
 """Most waits in one random run."""
-
-
-@memoize_last_call
-def _timeline_search_for(_setup: object) -> MachineTimelineSearch:
-    """Return the systematic search of the test that has this set-up."""
-    return MachineTimelineSearch()
 
 
 class RaftMachine(ModelMachine["RaftGroup"]):
@@ -111,31 +96,7 @@ class ClusterMachine(ModelMachine[W]):
     default_examples = 60
     default_rules = 20
 
-    def __init__(self) -> None:
-        users_own = vars(self).keys() - {"_construct"}
-        super().__init__()
-        schedule = (
-            RealProgramSchedule
-            if control_plane_of(self.state).config.real_components
-            else FairSchedule
-        )
-        self._fair_schedule = schedule(self.current_run.model, lambda: self.current_run.state)
-        self._fair_schedule.outages.durations = self._setup.fault_seconds
-        self._waits_left = MAX_WAITS_PER_RUN
-        self._built_in_attributes = {
-            *(vars(self).keys() - users_own),
-            "_built_in_attributes",
-            "_observability_predicates",
-        }
-
-    @classmethod
-    def _wants_fair_time(cls) -> bool:
-        own = cls._definitions
-        has_own_code = bool(own.invariants or own.rules) or cls._has_own_teardown()
-        is_fair = bool(own.deadlines or cls.fault_seconds) or (
-            cls.faults is not None and has_own_code
-        )
-        return is_fair if cls.fair_time is None else cls.fair_time
+    _wavetank_kind = MachineKind.CLUSTER
 
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
@@ -154,7 +115,8 @@ class ClusterMachine(ModelMachine[W]):
 
         Faults stay in place until :meth:`heal`. ``run_for(0)`` does the work that takes no time.
         """
-        self._take_fairly(self._fair_schedule.run_for(_validate_seconds("run_for", seconds)))
+        execution = self._wavetank
+        execution.take_fair_steps(execution.schedule.run_for(_validate_seconds("run_for", seconds)))
 
     def run_until(self, condition: Callable[..., object], within: int) -> bool:
         """Run like :meth:`run_for` until ``condition(state)`` is true. Return whether it became so.
@@ -166,13 +128,13 @@ class ClusterMachine(ModelMachine[W]):
             raise BadInput(
                 f"run_until: expected a function such as `lambda state: ...`, not {condition!r:.60}"
             )
-        takes_state = bool(signature(condition).parameters)
-        steps = self._fair_schedule.run_for(_validate_seconds("run_until", within))
-        while not (condition(self.state) if takes_state else condition()):
+        execution, takes_state = self._wavetank, bool(signature(condition).parameters)
+        steps = execution.schedule.run_for(_validate_seconds("run_until", within))
+        while not (condition(execution.run.state) if takes_state else condition()):
             if (action := next(steps, None)) is None:
-                self._failed_waits["run_until"] += 1
+                execution.failed_waits["run_until"] += 1
                 return False
-            self._advance(action, as_is=True)
+            execution.advance(action, as_is=True)
         return True
 
     def heal(self, fault: str | None = None, *target: Any) -> bool:
@@ -181,82 +143,28 @@ class ClusterMachine(ModelMachine[W]):
         Without a target it ends every fault of that name, and without a name all faults. The
         components recover in later steps.
         """
-        model = self.current_run.model
-        budget = None if fault is None else fault_named(model, fault)
-        if fault is not None:
-            self._check_target(self._fault_rule(fault), target)
-        repairs = [
-            repair
-            for repair, cause in self._fair_schedule.outages.held.items()
-            if budget in (None, getattr(model.rule_of(cause), "fault", None))
-            and astuple(cause, recurse=False)[: len(target)] == target  # type: ignore[arg-type]
-        ]
-        self._take_fairly(self._fair_schedule.heal(repairs))
-        return bool(repairs)
+        return heal_faults(self._wavetank, fault, target)
 
-    def _take_fairly(self, steps: Iterable[Action]) -> None:
-        for action in steps:
-            self._advance(action, as_is=True)
-
-    def _steps_for(self, action: Action) -> Iterable[Action]:
-        return self._fair_schedule.fairly(action) if self._fair_time else (action,)
-
-    def _end_replay(self, is_changed: bool) -> None:
-        """Finish the work that recorded steps no longer do, such as those of a renamed pod."""
-        if is_changed and self._fair_time:
-            self._take_fairly(self._fair_schedule.work())
-        super()._end_replay(is_changed)
-
-    def _note_step(self, before: W, action: Action) -> None:
-        self._fair_schedule.note(before, action, self.current_run.state)
-
-    def _model_time(self) -> int:
-        return control_plane_of(self.current_run.state).clock
-
-    def _fair_round(self) -> Sequence[Action]:
-        """Leave out fair time, which would finish all work and leave nothing to interleave."""
-        turns = super()._fair_round()
-        return [e for e in turns if not isinstance(e, PassTime)] if self._fair_time else turns
-
-    def _search_first(self) -> MachineFailure | None:
-        is_driven = currently_in_test_context() and not self._is_replay
-        if not is_driven or not self.max_disturbances or self._setup.generates is not None:
-            return None
-        return _timeline_search_for(self._setup).failure_for_case(
-            self, current_build_context().data.draw
-        )
-
-    def _tests_own_code(self) -> bool:
-        """Return whether the user has added a claim, a rule, a controller or a bug."""
-        has_changes = self.defect is not None or bool(registered_controllers())
-        return has_changes or self._setup.claims is not None or self.has_own_rules()
-
-    def _checks_the_end(self) -> bool:
-        """Return whether the recovery phase tests anything of the user's."""
-        liveness = (
-            each for each in self.current_run.checker.invariants if each.kind is Kind.EVENTUALLY
-        )
-        has_own_liveness = any(map(is_user_declared, liveness))
-        return has_own_liveness or self._has_own_teardown() or self.defect is not None
-
-    @precondition(lambda self: self._may_wait())
+    @precondition(lambda self: _may_wait(self))
     @rule(seconds=st.sampled_from(RANDOM_WAIT_SECONDS))
     def let_time_pass(self, seconds: int) -> None:
         """Leave the faults in place for a while, so that their effects play out."""
-        self._waits_left -= 1
-        if self._play_opening():
-            self._take_fairly(self._fair_schedule.run_for(seconds))
+        execution = self._wavetank
+        execution.random_waits += 1
+        if execution.take_opening():
+            execution.take_fair_steps(execution.schedule.run_for(seconds))
 
-    def _may_wait(self) -> bool:
-        """Scenarios wait in a machine that has them. Waiting costs as much as many other rules."""
-        has_scenarios = self._setup.generates is not None and self.clusters is None
-        return self._waits_left > 0 and not has_scenarios
-
-    @precondition(lambda self: self._any_enabled(self._setup.user_operations))
+    @precondition(lambda self: is_any_enabled(self._wavetank, self._wavetank.setup.user_operations))
     @rule(data=st.data())
     def perform_user_operation(self, data: st.DataObject) -> None:
         """Perform one of ``user_operations``."""
-        self._take_one_of(self._setup.user_operations, data)
+        take_drawn_action(self._wavetank, self._wavetank.setup.user_operations, data)
+
+
+def _may_wait(machine: ClusterMachine[Any]) -> bool:
+    """Scenarios wait in a machine that has them. Waiting costs as much as many other rules."""
+    has_scenarios = machine._wavetank.setup.generates is not None and machine.clusters is None
+    return machine._wavetank.random_waits < MAX_WAITS_PER_RUN and not has_scenarios
 
 
 def _validate_seconds(method: str, seconds: Any) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
@@ -18,7 +19,9 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
+from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
+from wavetank.stateful.options.definitions import definitions_of
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
@@ -33,33 +36,6 @@ _OPERATION_NAMES = {action: name for name, action in USER_OPERATIONS.items()}
 
 class NothingTested(BadInput, AssertionError):
     """The failure of a test whose runs could not have found a violation."""
-
-
-@define
-class KubectlCallStats:
-    """The ``kubectl`` calls of users' rules.
-
-    - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
-      number that had nothing to change.
-    - ``rejected``: how often each other one was rejected, by its message.
-    """
-
-    accepted: int = 0
-    unchanged: int = 0
-    rejected: Counter[str] = field(factory=Counter)
-
-    def add(self, other: KubectlCallStats) -> None:
-        """Add another run's calls."""
-        self.accepted += other.accepted
-        self.unchanged += other.unchanged
-        self.rejected += other.rejected
-
-    def describe_rejections(self) -> str:
-        """Return the reason for failing a test all of whose requests were rejected."""
-        return (
-            f"the API server rejected all its requests\n  {next(iter(self.rejected))}\n"
-            "Correct the request, or wrap it in `with kubectl.expect_rejection():`."
-        )
 
 
 @define
@@ -160,7 +136,7 @@ class MachineTotals:
 
     def _why_nothing_tested(self) -> str:
         requests, is_undisturbed = self.requests, not self.faults and not self.operations
-        if requests.rejected and not requests.accepted:
+        if requests.are_all_rejected:
             return requests.describe_rejections()
         if requests.unchanged and not requests.accepted and is_undisturbed:
             return (
@@ -200,8 +176,8 @@ def count_scenario(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
 
 def count_timeline(machine: ModelMachine[Any]) -> None:
     """Add the run of an instance that has played a timeline."""
-    start, run = machine._setup.start, machine.current_run
-    totals = totals_of(type(machine), machine._setup)
+    start, run = machine._wavetank.setup.start, machine._wavetank.run
+    totals = totals_of(type(machine), machine._wavetank.setup)
     totals.steps += len(run.actions) - len(start.actions)
     _count_coverage(totals, start, run, only_own=run.checker is not start.checker)
     count_user_code(machine)
@@ -209,19 +185,20 @@ def count_timeline(machine: ModelMachine[Any]) -> None:
 
 def count_user_code(machine: ModelMachine[Any]) -> None:
     """Add what the user's rules and invariants did in one instance."""
-    totals = totals_of(type(machine), machine._setup)
-    for span in machine._spans:
+    execution = machine._wavetank
+    totals = totals_of(type(machine), execution.setup)
+    for span in execution.spans:
         if isinstance(span.entry, RuleInvocation) and span.entry.rule in totals.calls:
             totals.calls[span.entry.rule] += 1
-    totals.requests.add(machine._kubectl_calls)
-    totals.timeouts += machine._failed_waits
-    totals.unevaluated -= machine._own_invariants.evaluated
+    totals.requests.add(execution.kubectl_calls)
+    totals.timeouts += execution.failed_waits
+    totals.unevaluated -= execution.own_invariants.evaluated
 
 
 def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
     """Return the totals of a machine class."""
     if machine not in _totals:
-        declared, own = setup.start.checker.invariants, machine._definitions
+        declared, own = setup.start.checker.invariants, definitions_of(machine)
         targets = [each for each in declared if each.kind is Kind.SOMETIMES]
         names = frozenset(each.function.__name__ for each in own.invariants)
         _totals[machine] = MachineTotals(
@@ -234,7 +211,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             own_invariants=names,
             unevaluated=set(names),
             own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
-            has_assertions=machine._has_assertions(),
+            has_assertions=own.has_assertions,
             is_real=bool(getattr(setup.start.config, "real_components", ())),
         )
     return _totals[machine]
@@ -255,6 +232,18 @@ def _count_coverage(
             totals.faults[fault_label(row.fault)] += kinds[row.action]
         elif row.action in kinds and has_users and row.name in _OPERATION_NAMES:
             totals.operations[_OPERATION_NAMES[row.name]] += kinds[row.action]
+
+
+@contextmanager
+def counting_totals(machine: type[Any]) -> Iterator[None]:
+    """Count the block as one test of a class. Raises :class:`NothingTested` at its end."""
+    reset_totals(machine)
+    try:
+        yield
+    except BaseException:
+        count_failure(machine)
+        raise
+    raise_if_nothing_tested(machine)
 
 
 def count_failure(machine: type[Any]) -> None:

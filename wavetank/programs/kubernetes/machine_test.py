@@ -33,6 +33,8 @@ from wavetank.search.timelines.disturbances import disturbance_rules, possible_d
 from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timeline
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure
 from wavetank.stateful.machines import KubeMachine
+from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,
@@ -40,12 +42,12 @@ from wavetank.stateful.phases.real_components import (
     play_plan,
     replay_real_trace,
 )
-from wavetank.stateful.phases.timelines import MachineTimelineTarget
-from wavetank.stateful.statistics import NothingTested, count_timeline, totals_of
+from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
+from wavetank.stateful.statistics import NothingTested, count_timeline, counting_totals, totals_of
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_traces import (
     attach_trace,
     failure_evidence,
-    run_in_hypothesis_test,
 )
 
 DRIVER_NAME = "pytest --tank-real"
@@ -77,7 +79,7 @@ def run_machine(
 
     ``runs`` is the number of random runs.
     """
-    with machine._whole_test():
+    with counting_totals(machine):
         try:
             run_in_hypothesis_test(lambda: _RealMachineTest(machine, release, seed).run(runs))
         except (CannotJudge, InvalidScript) as error:
@@ -95,13 +97,13 @@ class _RealMachineTest:
 
     def __init__(self, machine: type[KubeMachine], release: KubernetesRelease, seed: int) -> None:
         self._machine, self._release, self._seed = machine, release, seed
-        self._setup, self._random = machine._new_setup(), Random(seed)
+        self._setup, self._random = load_machine_setup(machine), Random(seed)
         self._model, self._config = self._setup.start.model, self._setup.start.config
         self._components = replaceable_components(self._model, self._config)
         self._requests, self._tried = Counter[str](), set[str]()
 
     def run(self, random_runs: int) -> None:
-        own, rows = self._machine._definitions, disturbance_rules(self._setup.start)
+        own, rows = definitions_of(self._machine), disturbance_rules(self._setup.start)
         goals = [
             *(e for e in own.rules if e not in own.initializers),
             *map(_fault_or_operation_label, rows),
@@ -132,32 +134,32 @@ class _RealMachineTest:
     # Choosing.
 
     def _choose(
-        self, wanted: Sequence[str], subject: MachineTimelineTarget
+        self, wanted: Sequence[str], target: MachineTimelineTarget
     ) -> Iterator[Disturbance]:
         """Yield each goal, after whatever makes it possible. Later ones interrupt the work."""
         for number, goal in enumerate(wanted):
             for _ in range(self._random.randrange(MAX_SMALL_STEPS // 2) if number else 0):
-                yield _next_small_step(subject)
-            used = {goal, *(_fault_or_operation_label(row) for row in subject.rules if row.fault)}
+                yield _next_small_step(target)
+            used = {goal, *(_fault_or_operation_label(row) for row in target.rules if row.fault)}
             for _ in range(MAX_SMALL_STEPS):
-                options = self._options(subject)
+                options = self._options(target)
                 if goal in options:
                     self._tried.add(goal)
                     yield self._random.choice(options[goal])
                     break
-                if enabling := _find_enabling_action(goal, subject, options):
+                if enabling := _find_enabling_action(goal, target, options):
                     yield enabling
                     continue
                 # Another rule may fill a bundle, and one user operation gives the programs work.
                 if cause := next((each for each in options if each not in used), None):
-                    used |= {cause, *map(_fault_or_operation_label, subject.rules)}
-                yield self._random.choice(options[cause]) if cause else _next_small_step(subject)
+                    used |= {cause, *map(_fault_or_operation_label, target.rules)}
+                yield self._random.choice(options[cause]) if cause else _next_small_step(target)
 
-    def _options(self, subject: MachineTimelineTarget) -> dict[str, Sequence[Disturbance]]:
+    def _options(self, target: MachineTimelineTarget) -> dict[str, Sequence[Disturbance]]:
         """Return what is possible now, by name. Faults hit real processes if they can."""
-        plane = subject.run.state
-        options: dict[str, Sequence[Disturbance]] = {e.rule: [e] for e in subject.rule_choices()}
-        for row in subject.rules:
+        plane = target.run.state
+        options: dict[str, Sequence[Disturbance]] = {e.rule: [e] for e in target.rule_choices()}
+        for row in target.rules:
             if actions := possible_disturbances((row,), plane):
                 real = [e for e in actions if (p := getattr(e, "process", "")) and plane.is_real(p)]
                 options[_fault_or_operation_label(row)] = real or actions
@@ -168,8 +170,8 @@ class _RealMachineTest:
     def _play(self, plan: DisturbancePlan, *, is_counted: bool = False) -> _FailedRun | None:
         taken: list[Disturbance] = []
 
-        def recorded(subject: MachineTimelineTarget) -> Iterator[Disturbance]:
-            for each in plan(subject):
+        def recorded(target: MachineTimelineTarget) -> Iterator[Disturbance]:
+            for each in plan(target):
                 taken.append(each)
                 yield each
 
@@ -184,7 +186,7 @@ class _RealMachineTest:
             raise CannotJudge(f"it needs timers, but has no controlled clock: {real.why_real_time}")
         if is_counted:
             count_timeline(machine)
-            totals_of(self._machine, machine._setup).runs += 1
+            totals_of(self._machine, machine._wavetank.setup).runs += 1
             self._requests += real.requests_by_component()
         return None if failure is None else _FailedRun(failure, tuple(taken), turns.lengths, real)
 
@@ -241,12 +243,12 @@ class _RealMachineTest:
 
 
 def _find_enabling_action(
-    goal: str, subject: MachineTimelineTarget, options: Mapping[str, Sequence[Disturbance]]
+    goal: str, target: MachineTimelineTarget, options: Mapping[str, Sequence[Disturbance]]
 ) -> Action | None:
     """Return a step that makes a goal possible at once, as a cordon does for an uncordon."""
     rows, run = (
-        [row for row in subject.rules if _fault_or_operation_label(row) == goal],
-        subject.run,
+        [row for row in target.rules if _fault_or_operation_label(row) == goal],
+        target.run,
     )
     for first, *_ in options.values() if rows else ():
         after = run.model.step(run.state, first).state if isinstance(first, Action) else run.state
@@ -255,8 +257,8 @@ def _find_enabling_action(
     return None
 
 
-def _next_small_step(subject: MachineTimelineTarget) -> Action:
+def _next_small_step(target: MachineTimelineTarget) -> Action:
     """Return the next step of the fair schedule, or the first part of it if it is a turn."""
-    action, run = next(subject.schedule.pass_time(10)), subject.run
+    action, run = next(target.schedule.pass_time(10)), target.run
     parts = run.model.transitions(run.state, action) if isinstance(action, CatchUp) else ()
     return next((small for small, _ in parts), action)

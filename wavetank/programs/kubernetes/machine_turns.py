@@ -17,17 +17,17 @@ from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealCompone
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.stateful.execution.script_replay import repeat_call_if_enabled
 from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.options.setup import MachineSetup
 from wavetank.stateful.phases.real_components import (
-    UncachedStepRunner,
     new_machine_instance,
     recover_and_tear_down,
     run_and_capture_failure,
     turn_lengths,
 )
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_traces import (
     failure_evidence,
-    run_in_hypothesis_test,
     script_from_trace,
 )
 
@@ -99,18 +99,18 @@ def replay_on_machine(
         for step in steps[: sum(turn_lengths(trace)[:1])]:
             actor.take(step)
         machine = new_machine_instance(machine_class, turns := RealComponentTurns(run, control))
-        needed = {trace.invariant, *machine._definitions.initializers}
+        execution = machine._wavetank
+        needed = {trace.invariant, *execution.definitions.initializers}
 
         def check(before: ControlPlane, action: Action) -> None:
-            if not machine._in_call and not machine._has_torn_down:
-                turns.update(machine.current_run)
-                machine._note_step(before, action)
-                machine._is_checked = False
-                machine._check_own_invariants()
+            if not execution.is_in_user_call:
+                turns.update(execution.run)
+                execution.note_step(before, action)
+                execution.check_external_steps()
 
         def work() -> None:
-            machine._begin_script()
-            machine._check_own_invariants()
+            execution.begin_script()
+            execution.check_invariants()
             run.after_step, position, bundles = check, record.start, dict[str, list[Any]]()
             for call, span in zip(calls, record.calls, strict=True):
                 for step in steps[position : span.start]:
@@ -119,7 +119,7 @@ def replay_on_machine(
                     run.work()
                 if span.stop > span.start + 1:  # the rule may wait for the programs
                     _start_all_programs(run)
-                turns.update(machine.current_run)
+                turns.update(execution.run)
                 if control is not ControlRunMode.OPERATIONS or call.rule in needed:
                     repeat_call_if_enabled(machine, call, bundles)
                 position = span.stop
@@ -128,7 +128,7 @@ def replay_on_machine(
             _start_all_programs(run)
             run.work()
             if trace.invariant == "teardown":
-                turns.update(machine.current_run)
+                turns.update(execution.run)
                 recover_and_tear_down(machine, turns)
 
         if (failure := run_and_capture_failure(machine, work)) is None:

@@ -1,58 +1,127 @@
-"""Base class of the Hypothesis machine: records each run as a script, and shrinks its failures.
+"""The execution of one machine instance: takes its steps, checks them and records its script.
 
-Every rule and invariant of a subclass is wrapped, so that any failure is handled alike, whether a
-built-in invariant or the user's ``assert`` raised it. The script is shrunk on new instances of the
-machine, and the shrunk run's exception is raised with its trace attached as ``wavetank_trace``.
-``script_replay.py`` runs those instances.
+Every step of a test passes through :meth:`Execution.advance`, whether Hypothesis, a timeline, the
+shrinker or the user's rule has chosen it. A machine keeps its execution in ``_wavetank``, so that
+all other attribute names are left to the user.
 """
 
 from __future__ import annotations
 
-import dataclasses
-import sys
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from functools import partial, wraps
-from inspect import getclosurevars, isfunction
-from typing import Any, ClassVar, Generic, NoReturn, Self, TypeVar
+from enum import Enum, IntEnum, auto
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from attrs import frozen
-from hypothesis import HealthCheck, settings
-from hypothesis.control import current_build_context, currently_in_test_context
+from attrs import define, field
 from hypothesis.errors import InvalidDefinition
-from hypothesis.stateful import RuleBasedStateMachine
+from hypothesis.stateful import Bundle
 
-from wavetank.core.runs.run import Run
-from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.machines import register_machine
-from wavetank.core.traces.replay import ReplayResult
-from wavetank.core.traces.trace import Trace
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.own_invariants import UserInvariantChecker, invariant_deadlines
-from wavetank.stateful.execution.script_replay import (
-    SCRIPT_BEING_REPLAYED,
-    run_script_on_new_machine,
-    script_replay_context,
-)
 from wavetank.stateful.execution.scripts import (
     EntryActionSpan,
     MachineFailure,
-    MachineScript,
     RuleInvocation,
     is_test_failure,
 )
-from wavetank.stateful.phases.shrinking import (
-    shrink_failure,
-    stop_hypothesis_shrinking,
-    without_shrinking,
-)
-from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
+from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.own_invariants import UserInvariantChecker
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.options.setup import MachineSetup
 
 W = TypeVar("W")
 T = TypeVar("T")
+
+
+class RunMode(Enum):
+    """Who drives an instance."""
+
+    LIVE = auto()
+    """Hypothesis, or the user's plain code."""
+
+    REPLAY = auto()
+    """wavetank, from a script or a timeline."""
+
+
+class RunPhase(IntEnum):
+    """How far a run has got. Only ``IN_RULE`` is followed by an earlier phase."""
+
+    CONSTRUCTING = auto()
+    """``__init__`` has not returned, so the user's invariants may lack their attributes."""
+
+    BETWEEN_RULES = auto()
+    """Each action is an entry of the script, and is checked at once."""
+
+    IN_RULE = auto()
+    """A rule of the user's is running. The whole call is one entry of the script."""
+
+    RECOVERY = auto()
+    """The faults have stopped, and the system must converge."""
+
+    NOT_RECOVERED = auto()
+    """It did not converge: a liveness invariant is violated."""
+
+    TEARDOWN = auto()
+    """``teardown`` has been called on the converged system."""
+
+    CLEANUP = auto()
+    """``teardown`` has been called after a run that was cut short, only to release resources."""
+
+
+class CheckStatus(Enum):
+    """Whether the user's invariants have seen the present state. Built-in ones see every state."""
+
+    CHECKED = auto()
+
+    STALE = auto()
+    """The user's own attributes may have changed. They are checked when the rule returns."""
+
+    DUE = auto()
+    """An action was taken. They are checked before the next one."""
+
+    PAUSED = auto()
+    """Actions are not checked: in ``unchecked()``, in an invariant, and during the cleanup."""
+
+
+@define
+class KubectlCallStats:
+    """The ``kubectl`` calls of users' rules.
+
+    - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
+      number that had nothing to change.
+    - ``rejected``: how often each other one was rejected, by its message.
+    """
+
+    accepted: int = 0
+    unchanged: int = 0
+    rejected: Counter[str] = field(factory=Counter)
+
+    @property
+    def are_all_rejected(self) -> bool:
+        """Whether the API server rejected requests, and accepted none."""
+        return bool(self.rejected) and not self.accepted
+
+    def add(self, other: KubectlCallStats) -> None:
+        """Add another run's calls."""
+        self.accepted += other.accepted
+        self.unchanged += other.unchanged
+        self.rejected += other.rejected
+
+    def describe_rejections(self) -> str:
+        """Return the reason for failing a test all of whose requests were rejected."""
+        return (
+            f"the API server rejected all its requests\n  {next(iter(self.rejected))}\n"
+            "Correct the request, or wrap it in `with kubectl.expect_rejection():`."
+        )
 
 
 def build_violation_error(run: Run[Any]) -> InvariantViolation:
@@ -61,153 +130,121 @@ def build_violation_error(run: Run[Any]) -> InvariantViolation:
     return finding.invariant.violation(finding.evidence, run)
 
 
-def _is_built_in(function: Callable[..., Any]) -> bool:
-    return function.__module__.startswith("wavetank.stateful.")
+class Execution(Generic[W]):
+    """One ``run`` of a ``machine``, which continues the start of its ``setup``.
 
+    - ``start``, ``fair_time``, ``spans``: its script so far, as in ``MachineFailure``.
+    - ``first_action``: the number of actions before the script, once that has begun.
+    - ``running``: the name of the user's rule or invariant that a failure would belong to.
+    - ``opening``: the actions to take before the first built-in rule.
+    - ``schedule``: the fair schedule, which only a Kubernetes machine has.
+    - ``built_in_attributes``: the machine's attributes that are not the user's.
+    """
 
-@frozen
-class _UserDefinitions:
-    """The user's own rules, initializers, invariants and deadlines of one machine class."""
-
-    rules: dict[str, Any]
-    initializers: frozenset[str]
-    invariants: tuple[Any, ...]
-    deadlines: dict[str, int]
-
-
-class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
-    """A machine over one run of a model. Subclasses begin it, ``tank``, in ``__init__``."""
-
-    current_run: Run[W]
-    known: StepCache
-    _definitions: ClassVar[_UserDefinitions]
-    _wrapped_state: ClassVar[Any]
-    _last_failure: ClassVar[tuple[str, MachineFailure] | None] = None
-    _construct: Callable[[], Self]
-
-    def __init_subclass__(cls, **kwargs: Any) -> None:
-        super().__init_subclass__(**kwargs)
-        register_machine(cls)
-        if "__init__" in vars(cls):
-            cls.__init__ = _wrap_machine_init(cls.__init__)  # type: ignore[method-assign]
-
-    def __new__(cls, *args: Any, **kwargs: Any) -> Self:
-        machine = super().__new__(cls)
-        machine._construct = partial(cls, *args, **kwargs)
-        return machine
-
-    def __init__(self) -> None:
-        super().__init__()
-        replayed = SCRIPT_BEING_REPLAYED.get()
-        self._is_replay = replayed is not None
-        self._start: Any = None if replayed is None else replayed.start
-        self._spans: list[EntryActionSpan] = []
-        self._first_action: int | None = None
-        self._in_call = self._is_checked = self._has_failed = self._is_ending = False
-        self._is_set_up = self._has_unchecked_action = self._are_checks_paused = False
-        self._has_torn_down = False
-        self._fair_time = self._wants_fair_time() if replayed is None else replayed.fair_time
-        self._own_invariants = UserInvariantChecker(
-            self._definitions.invariants, self._definitions.deadlines
+    def __init__(
+        self,
+        machine: ModelMachine[W],
+        setup: MachineSetup,
+        mode: RunMode,
+        start: Any,
+        fair_time: bool,
+    ) -> None:
+        self.machine, self.definitions = machine, definitions_of(type(machine))
+        self.setup, self.mode, self.start, self.fair_time = setup, mode, start, fair_time
+        self.phase, self._checks = RunPhase.CONSTRUCTING, CheckStatus.STALE
+        self.run: Run[W] = Run.resume(setup.start)
+        self.step_cache = setup.known
+        self.step_cache.make_room()
+        self.spans: list[EntryActionSpan] = []
+        self.first_action: int | None = None
+        self.running = ""
+        self.opening: tuple[Action, ...] = ()
+        self.own_invariants = UserInvariantChecker(
+            self.definitions.invariants, self.definitions.deadlines, self._model_time
         )
-        self._running = ""
-        self._uninitialized = set(self._definitions.initializers)
-        self._outer_error = sys.exception()
-        self.teardown = self._finish  # type: ignore[method-assign]
+        self._uninitialized = set(self.definitions.initializers)
+        self._schedule = self._new_schedule()
+        self.built_in_attributes: set[str] = set()
+        self.expected_rejections: list[str] | None = None
+        # For the summary, and for the limit on waits.
+        self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
+        self.steps_before_recovery: int | None = None
+        self.random_waits = 0
 
-    def _start_from(self, start: Run[W], known: StepCache) -> None:
-        """Begin this machine's run. All cases of a test share ``start`` and the cached steps."""
-        self.current_run, self.known = Run.resume(start), known
-        known.make_room()
+    # Simulated time.
+
+    def _new_schedule(self) -> FairSchedule | None:
+        if self.definitions.kind is not MachineKind.CLUSTER:
+            return None
+        is_real = control_plane_of(self.run.state).config.real_components
+        schedule_class = RealProgramSchedule if is_real else FairSchedule
+        schedule = schedule_class(self.run.model, lambda: self.run.state)
+        schedule.outages.durations = self.setup.fault_seconds
+        return schedule
 
     @property
-    def state(self) -> W:
-        """The present state of the model. It is immutable."""
-        return self.current_run.state
+    def schedule(self) -> FairSchedule:
+        assert self._schedule is not None
+        return self._schedule
 
-    # Hooks into Hypothesis.
-
-    @classmethod
-    def setup_state(cls) -> Any:
-        """Return Hypothesis's table of rules, with each rule wrapped to record its failures."""
-        if "_wrapped_state" not in vars(cls):
-            state = super().setup_state()
-            rules = (*state.rules, *state.initializers)
-            cls._definitions = _UserDefinitions(
-                {each.function.__name__: each for each in rules if not _is_built_in(each.function)},
-                frozenset(each.function.__name__ for each in state.initializers),
-                tuple(state.invariants),
-                invariant_deadlines(cls, state.invariants),
+    def _model_time(self) -> int:
+        if self._schedule is None:
+            raise InvalidDefinition(
+                "@within_seconds needs KubeMachine, NetworkMachine or FullMachine"
             )
-            cls._wrapped_state = dataclasses.replace(
-                state,
-                rules=list(map(_with_call_recording, state.rules)),
-                initializers=list(map(_with_call_recording, state.initializers)),
-            )
-        return cls._wrapped_state
+        return control_plane_of(self.run.state).clock
 
-    @classmethod
-    def _to_test_case(cls) -> Any:
-        case: Any = super()._to_test_case()  # cached by Hypothesis, in a way that varies
-        if "_defaults" not in vars(case):
-            profile = settings(deadline=None, suppress_health_check=list(HealthCheck))
-            case._defaults = cls._default_settings(profile)
-            case.settings = _inherited_settings(case) or case._defaults
-            case.runTest = _wrap_run_test(cls, case.runTest)
-        return case
+    def steps_for(self, action: Action) -> Iterable[Action]:
+        """Return the steps to take for an action. With fair time, work comes before waiting."""
+        return self.schedule.fairly(action) if self.fair_time and self._schedule else (action,)
 
-    @classmethod
-    def _default_settings(cls, base: settings) -> settings:
-        return without_shrinking(base)
+    # Steps.
 
-    @classmethod
-    def _wants_fair_time(cls) -> bool:
-        """Return whether a new run passes time fairly. A replay follows its script instead."""
-        return False
+    def end_construction(self) -> None:
+        """Check the user's invariants from now on."""
+        self.phase = max(self.phase, RunPhase.BETWEEN_RULES)
 
-    @classmethod
-    @contextmanager
-    def _whole_test(cls) -> Iterator[None]:
-        """Enclose all runs of the ``TestCase``."""
-        yield
-
-    def check_invariants(self, *args: Any, **kwargs: Any) -> None:
-        """Check the user's invariants. Hypothesis calls this first, and after every rule."""
-        if is_first := self._first_action is None:
-            self._construct = _find_machine_factory() or self._construct
-        self._begin_script()
-        self._guarded(self._check_own_invariants)
-        if is_first and (found := self._search_first()) is not None:
-            self._report_failure(found)
-
-    def _search_first(self) -> MachineFailure | None:
-        """Return a failure that was found on other instances, before this run's first rule."""
-        return None
-
-    # Running.
-
-    def _begin_script(self) -> None:
+    def begin_script(self) -> None:
         """End the set-up. Its actions belong to every run, and are not part of the script."""
-        self._is_set_up = True
-        if self._first_action is None:
-            self._first_action = len(self.current_run.actions)
+        self.end_construction()
+        if self.first_action is None:
+            self.first_action = len(self.run.actions)
 
-    def _advance(self, action: Action, *, as_is: bool = False) -> None:
+    def advance(self, action: Action, *, as_is: bool = False) -> None:
         """Take an enabled action as one entry of the script, or as a part of the present call.
 
         ``as_is`` says that it needs no steps before it: it is fair, or the user asked for it.
         """
-        start, is_entry = len(self.current_run.actions), not self._in_call
+        start, is_entry = len(self.run.actions), not self.is_in_user_call
         try:
-            for step in (action,) if as_is else self._steps_for(action):
+            for step in (action,) if as_is else self.steps_for(action):
                 self._take_checked_step(step)
         finally:
-            if is_entry and self._first_action is not None:
-                self._spans.append(EntryActionSpan(action, start, len(self.current_run.actions)))
+            if is_entry and self.first_action is not None:
+                self.spans.append(EntryActionSpan(action, start, len(self.run.actions)))
 
-    def _steps_for(self, action: Action) -> Iterable[Action]:
-        """Return the steps to take for an action."""
-        return (action,)
+    def advance_if_enabled(self, action: Action, *, as_is: bool = False) -> bool:
+        """Take an action if it is enabled. Return whether it was."""
+        is_enabled = why_not_enabled(self.run.model, self.run.state, action) is None
+        if is_enabled:
+            self.advance(action, as_is=as_is)
+        return is_enabled
+
+    def take_enabled(self, actions: Iterable[Action]) -> None:
+        """Take each of the actions that is enabled when its turn comes."""
+        for action in actions:
+            self.advance_if_enabled(action)
+
+    def take_fair_steps(self, steps: Iterable[Action]) -> None:
+        """Take the steps that the fair schedule yields."""
+        for action in steps:
+            self.advance(action, as_is=True)
+
+    def take_opening(self) -> bool:
+        """Take the opening's actions, once. Return whether the built-in rules may add others."""
+        opening, self.opening = self.opening, ()
+        self.take_enabled(opening)
+        return not getattr(self.start, "is_failing", False)
 
     def _take_checked_step(self, action: Action) -> None:
         """Take one step, and check all invariants.
@@ -215,266 +252,148 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         Within a call, the user's are checked just before the next step or when the call returns, so
         that the rule can first update the records that they compare with.
         """
-        self._check_last_action()
-        row, before = self.current_run.model.rule_of(action), self.current_run.state
+        self.check_last_action()
+        row, before = self.run.model.rule_of(action), self.run.state
         assert row is not None
-        self.known.take(self.current_run, row, action)
-        self._is_checked, self._has_unchecked_action = False, not self._are_checks_paused
-        self._raise_findings()
-        self._note_step(before, action)
-        if not self._in_call:
-            self._check_last_action()
+        self.step_cache.take(self.run, row, action)
+        if self._checks is not CheckStatus.PAUSED:
+            self._checks = CheckStatus.DUE
+        self.raise_findings()
+        self.note_step(before, action)
+        if not self.is_in_user_call:
+            self.check_last_action()
 
-    def _model_time(self) -> int:
-        """Return the simulated time in seconds."""
-        raise InvalidDefinition("@within_seconds needs KubeMachine, NetworkMachine or FullMachine")
+    def note_step(self, before: W, action: Action) -> None:
+        """Inform the fair schedule of the step that was just taken from ``before``."""
+        if self._schedule is not None:
+            self._schedule.note(before, action, self.run.state)
 
-    def _note_step(self, before: W, action: Action) -> None:
-        """Take note of the step that was just taken from ``before``."""
+    def with_raised_limit(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
+        """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
+        return Run.resume(self.run, at=self.step_cache.derive(self.run, key, grant))
 
-    def _check_last_action(self) -> None:
-        if self._has_unchecked_action and self._is_set_up and not self._are_checks_paused:
-            self._is_checked = False
-            self._check_own_invariants()
+    # The user's code.
 
-    @contextmanager
-    def unchecked(self) -> Iterator[None]:
-        """Do not check this machine's own invariants during the block, as in a planned outage.
+    @property
+    def is_in_user_call(self) -> bool:
+        """Whether a rule of the user's is running, or ``teardown`` has begun."""
+        return self.phase is RunPhase.IN_RULE or self.phase >= RunPhase.TEARDOWN
 
-        The built-in invariants and those of ``@always`` are still checked.
-        """
-        self._check_last_action()
-        were_paused, self._are_checks_paused = self._are_checks_paused, True
-        try:
-            yield
-        finally:
-            self._are_checks_paused = were_paused
-            self._own_invariants.false_since.clear()
-
-    def _raise_findings(self) -> None:
-        if self.current_run.findings:
-            raise build_violation_error(self.current_run)
-
-    def _check_own_invariants(self) -> None:
-        self._raise_findings()
-        if self._is_checked:
-            return
-        self._is_checked, self._has_unchecked_action = True, False
-        running, were_paused, self._are_checks_paused = self._running, self._are_checks_paused, True
-        try:
-            self._own_invariants.check(
-                self, not self._uninitialized, partial(setattr, self, "_running")
-            )
-        finally:
-            self._are_checks_paused = were_paused
-        self._running = running
-
-    def _call(
+    def call_rule(
         self, call: RuleInvocation, function: Callable[..., T], arguments: dict[str, Any]
     ) -> T:
         """Run one of the user's rules as a single entry of the script."""
-        start = len(self.current_run.actions)
-        self._running, self._in_call, self._is_checked = call.rule, True, False
+        start, self.running, self.phase = len(self.run.actions), call.rule, RunPhase.IN_RULE
+        self._mark_stale()
         try:
-            return function(self, **arguments)
+            return function(self.machine, **arguments)
         finally:
-            self._in_call = False
+            self.phase = RunPhase.BETWEEN_RULES
             self._uninitialized.discard(call.rule)
-            self._spans.append(EntryActionSpan(call, start, len(self.current_run.actions)))
+            self.spans.append(EntryActionSpan(call, start, len(self.run.actions)))
 
-    def _settle(self) -> None:
-        """Run the recovery phase before ``teardown``."""
+    def tear_down(self) -> None:
+        """Run ``teardown`` at the end of a whole run."""
+        self.running, self.phase = "teardown", RunPhase.TEARDOWN
+        type(self.machine).teardown(self.machine)
 
-    def _end(self) -> None:
+    def clean_up(self) -> None:
+        """Run ``teardown`` if the run was cut short. Its own failures then mean nothing."""
+        if self.phase >= RunPhase.TEARDOWN:
+            return
+        self.phase, self._checks = RunPhase.CLEANUP, CheckStatus.PAUSED
+        if self.definitions.has_teardown:  # its steps must not extend the run of a failure
+            ended, self.run = self.run, Run.resume(self.run)
+            self.run.set_outcome(ended.findings, ended.recovery)
         try:
-            self._settle()
-        except BaseException:
-            self._clean_up()
-            raise
-        self._tear_down()
-
-    def _tear_down(self) -> None:
-        self._running, self._in_call, self._is_ending = "teardown", True, True
-        self._has_torn_down = True
-        type(self).teardown(self)
-
-    def _clean_up(self) -> None:
-        """Run ``teardown`` after a run that was cut short, when its own failures mean nothing."""
-        self._has_failed = self._are_checks_paused = self._has_torn_down = True
-        try:
-            type(self).teardown(self)
+            type(self.machine).teardown(self.machine)
         except BaseException as error:
             if not isinstance(error, Exception) and not is_test_failure(error):
                 raise
 
-    def _finish(self) -> None:
-        if sys.exception() is not self._outer_error or self._first_action is None:
-            self._clean_up()
-        else:
-            self._guarded(self._end)
+    # Checks.
 
-    # Failures.
+    def raise_findings(self) -> None:
+        """Raise the violation of a built-in invariant, if there is one."""
+        if self.run.findings:
+            raise build_violation_error(self.run)
 
-    def _failure(self, error: BaseException) -> MachineFailure:
-        is_built_in = isinstance(error, InvariantViolation) and bool(self.current_run.findings)
-        name = self.current_run.findings[0].invariant.name if is_built_in else self._running
+    def check_invariants(self) -> None:
+        """Raise any violation. The user's invariants are not evaluated again without a change."""
+        self.raise_findings()
+        if self._checks is CheckStatus.CHECKED:
+            return
+        running, steps, status = self.running, len(self.run.actions), self._checks
+        self._checks = CheckStatus.PAUSED
+        try:
+            self.own_invariants.check(
+                self.machine, not self._uninitialized, partial(setattr, self, "running")
+            )
+        finally:
+            if status is not CheckStatus.PAUSED:
+                has_acted = len(self.run.actions) > steps
+                self._checks = CheckStatus.STALE if has_acted else CheckStatus.CHECKED
+        self.running = running
+
+    def check_external_steps(self) -> None:
+        """Check the invariants after steps that were added to the run without :meth:`advance`."""
+        self._mark_stale()
+        self.check_invariants()
+
+    def check_last_action(self) -> None:
+        """Check the user's invariants, if they have not seen the result of the last action."""
+        if self._checks is CheckStatus.DUE and self.phase is not RunPhase.CONSTRUCTING:
+            self.check_invariants()
+
+    def _mark_stale(self) -> None:
+        if self._checks is CheckStatus.CHECKED:
+            self._checks = CheckStatus.STALE
+
+    @contextmanager
+    def paused_checks(self) -> Iterator[None]:
+        """Do not check the user's invariants after the actions of the block."""
+        self.check_last_action()
+        status, self._checks = self._checks, CheckStatus.PAUSED
+        try:
+            yield
+        finally:
+            self._checks = status if status is CheckStatus.PAUSED else CheckStatus.STALE
+            self.own_invariants.false_since.clear()
+
+    def failure_from(self, error: BaseException) -> MachineFailure:
+        """Return the failure that an exception stands for. Call this before :meth:`clean_up`."""
+        is_built_in = isinstance(error, InvariantViolation) and bool(self.run.findings)
         add_field_hint(error)
-        spans, first = tuple(self._spans), self._first_action or 0
         return MachineFailure(
-            type(self),
-            name,
+            type(self.machine),
+            self.run.findings[0].invariant.name if is_built_in else self.running,
             error,
             is_built_in,
-            self.current_run,
-            first,
-            spans,
-            self._is_ending,
-            self._start,
-            fair_time=self._fair_time,
+            self.run,
+            self.first_action or 0,
+            tuple(self.spans),
+            self.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN),
+            self.start,
+            fair_time=self.fair_time,
         )
 
-    def _guarded(self, work: Callable[[], T]) -> T:
-        """Run ``work``. If it fails, raise the exception of the shrunk run instead."""
-        try:
-            return work()
-        except BaseException as error:
-            if isinstance(error, BadInput | InvalidDefinition):
-                stop_hypothesis_shrinking()
-            if not is_test_failure(error):
-                raise
-            found = self._failure(error)
-        return self._report_failure(found)
 
-    def _report_failure(self, found: MachineFailure) -> NoReturn:
-        """Raise the exception of the shrunk failure."""
-        # Hypothesis repeats a failing case to report it. Until then it must see the same error.
-        key, last = repr(found.script), type(self)._last_failure
-        is_final = stop_hypothesis_shrinking()
-        if last is None or last[0] != key:
-            last = key, self._shrink(found)
-        type(self)._last_failure = None if is_final else last
-        raise last[1].error.with_traceback(last[1].traceback)
-
-    def _shrink(self, found: MachineFailure) -> MachineFailure:
-        """Return the smallest failure of the same kind."""
-        return shrink_failure(self, found)
-
-    def _simpler_starts(self, failure: MachineFailure) -> Iterator[tuple[str, Any]]:
-        """Yield starts that are one change simpler than the failure's, each with a name."""
-        yield from ()
-
-    def _defect_id(self) -> str | None:
-        """Return the ID of the bug that this machine injects."""
-        return None
-
-    @classmethod
-    def replay_trace(cls, trace: Trace) -> ReplayResult:
-        """Replay a trace that this class saved, with its present options and manifests."""
-        return replay_on_machine(cls, trace)
-
-    @classmethod
-    def replay_script(
-        cls, script: MachineScript
-    ) -> tuple[MachineFailure | None, Run[Any], list[Action | RuleInvocation]]:
-        """Run a script on a new machine. Return its failure, its run and the skipped entries.
-
-        Raises :class:`InvalidScript` if a call cannot be repeated.
-        """
-        with script_replay_context(script):
-            machine = cls()
-        failure, skipped = run_script_on_new_machine(machine, script, is_regression_test=True)
-        return failure, machine.current_run, skipped
-
-    @classmethod
-    def shrink_trace(cls, trace: Trace) -> Trace:
-        """Shrink a trace that this class saved and that still fails."""
-        return shrink_on_machine(cls, trace)
-
-    @classmethod
-    def shrink_script(cls, script: MachineScript) -> MachineFailure | None:
-        """Run a script on a new machine, and return its shrunk failure, or None if it passes."""
-        with script_replay_context(script):
-            machine = cls()
-        failure = run_script_on_new_machine(machine, script)[0]
-        return None if failure is None else shrink_failure(machine, failure)
-
-    @classmethod
-    def own_names(cls) -> set[str]:
-        """Return the names of the user's rules and invariants, and ``teardown``."""
-        cls.setup_state()
-        invariants = (each.function.__name__ for each in cls._definitions.invariants)
-        return {*cls._definitions.rules, *invariants, "teardown"}
-
-    @classmethod
-    def has_own_rules(cls) -> bool:
-        """Return whether the user has added rules or initializers."""
-        cls.setup_state()
-        return bool(cls._definitions.rules)
-
-    def _end_replay(self, is_changed: bool) -> None:
-        """End a saved trace's entries, of which some were skipped if ``is_changed``.
-
-        Raises :class:`InvalidScript` if they tested nothing.
-        """
-
-
-def _find_machine_factory() -> Any:
-    """Return the function that ``run_state_machine_as_test`` was given, if any can be found.
-
-    A factory may build new arguments for each instance, or change the instance afterwards.
-    """
-    context = current_build_context() if currently_in_test_context() else None
-    handle = getattr(getattr(context, "wrapped_test", None), "hypothesis", None)
-    test = getattr(handle, "inner_test", None)
-    names = getclosurevars(test).nonlocals if isfunction(test) else {}
-    factory = names.get("state_machine_factory")
-    return None if isinstance(factory, type) else factory
-
-
-def _wrap_machine_init(initialize: Callable[..., None]) -> Callable[..., None]:
-    """Wrap an ``__init__``. Invariants are checked only once the outermost one has returned."""
-
-    @wraps(initialize)
-    def run(machine: ScriptedMachine[Any], /, *args: Any, **kwargs: Any) -> None:
-        initialize(machine, *args, **kwargs)
-        if type(machine).__init__ is run:
-            machine._is_set_up = True
-
-    return run
-
-
-def _inherited_settings(case: Any) -> settings | None:
-    """Return the settings that a user gave a parent machine, if this Hypothesis inherits them.
-
-    Defaults are not inherited: they depend on the class, and on the profile that is active now.
-    """
-    for parent in case.__mro__[1:]:
-        chosen: settings | None = vars(parent).get("settings")
-        is_root = parent is RuleBasedStateMachine.TestCase
-        if chosen not in (None, vars(parent).get("_defaults")) and not is_root:
-            return chosen
-    return None
-
-
-def _wrap_run_test(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
-    @wraps(run_test)
-    def run(case: Any) -> None:
-        with machine._whole_test():
-            run_test(case)
-
-    vars(run)["wavetank_machine"] = machine
-    return run
-
-
-def _with_call_recording(rule: Any) -> Any:
-    """Return a copy of a Hypothesis rule that records its calls and handles its failures."""
-    function = rule.function
-
-    @wraps(function)
-    def run(machine: ScriptedMachine[Any], /, **arguments: Any) -> Any:
-        if _is_built_in(function):
-            return machine._guarded(lambda: function(machine, **arguments))
-        call, passed = RuleInvocation.record(function.__name__, arguments)
-        return machine._guarded(lambda: machine._call(call, function, passed))
-
-    return dataclasses.replace(rule, function=run)
+def call_without_hypothesis(
+    machine: ModelMachine[Any],
+    call: RuleInvocation,
+    arguments: dict[str, Any],
+    bundles: dict[str, list[Any]],
+) -> None:
+    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
+    execution = machine._wavetank
+    rule = execution.definitions.rules[call.rule]
+    for name, source in rule.arguments.items():
+        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
+        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
+        if isinstance(source, Bundle) and consumes:
+            bundles[source.name].remove(call.arguments[name])
+    result = execution.call_rule(call, rule.function, arguments)
+    is_multiple = type(result).__name__ == "MultipleResults"
+    for target in rule.targets:
+        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
+    execution.check_invariants()

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
-from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Action
+from wavetank.stateful.execution.execution import Execution, call_without_hypothesis
+from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
@@ -23,13 +24,14 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     is_test_failure,
 )
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 
 if TYPE_CHECKING:
-    from wavetank.stateful.execution.execution import ScriptedMachine
+    from wavetank.stateful.base import ModelMachine
     from wavetank.stateful.phases.shrinking import ShrinkSession
 
-M = TypeVar("M", bound="ScriptedMachine[Any]")
+M = TypeVar("M", bound="ModelMachine[Any]")
 
 SCRIPT_BEING_REPLAYED: ContextVar[MachineScript | None] = ContextVar("replayed", default=None)
 """The script for which a machine is being constructed, or None if Hypothesis will drive it."""
@@ -49,11 +51,18 @@ def new_replay_machine(machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
     reset_hypothesis_targets()
     with script_replay_context(script):
-        return machine._construct()
+        return machine._wavetank_factory()
+
+
+def new_machine_of_class(machine: type[M], start: Any = None) -> M:
+    """Return an instance of a class that Hypothesis does not drive, with an empty script."""
+    fair_time = definitions_of(machine).wants_fair_time
+    with script_replay_context(MachineScript((), start=start, fair_time=fair_time)):
+        return machine()
 
 
 def rerun_script(
-    machine: ScriptedMachine[Any], script: MachineScript, session: ShrinkSession | None = None
+    machine: ModelMachine[Any], script: MachineScript, session: ShrinkSession | None = None
 ) -> MachineFailure | None:
     """Return the failure of a script on another instance; None if it passes or is invalid."""
     machine = new_replay_machine(machine, script)
@@ -68,50 +77,52 @@ def rerun_script(
 
 
 def run_script_on_new_machine(
-    machine: ScriptedMachine[Any], script: MachineScript, *, is_regression_test: bool = False
+    machine: ModelMachine[Any], script: MachineScript, *, is_regression_test: bool = False
 ) -> tuple[MachineFailure | None, list[Action | RuleInvocation]]:
     """Run a script on a new instance. Return its failure, and the entries that were skipped."""
+    execution = machine._wavetank
     skipped: list[Action | RuleInvocation] = []
     bundles: dict[str, list[Any]] = {}
     try:
-        machine._begin_script()
-        machine._check_own_invariants()
+        execution.begin_script()
+        execution.check_invariants()
         for entry in (*_missing_initializers(machine, script), *script.entries):
             if isinstance(entry, RuleInvocation):
-                done = repeat_call_if_enabled(machine, entry, bundles)
-            elif (
-                done := why_not_enabled(machine.current_run.model, machine.current_run.state, entry)
-                is None
-            ):
-                machine._advance(entry)
-            if not done:
+                is_done = repeat_call_if_enabled(machine, entry, bundles)
+            else:
+                is_done = execution.advance_if_enabled(entry)
+            if not is_done:
                 skipped.append(entry)
-        if is_regression_test and not script.ends:
-            machine._end_replay(bool(skipped))
-    except BaseException as error:
-        failure = machine._failure(error)
-        machine._clean_up()
-        if isinstance(error, UnsatisfiedAssumption):
-            raise InvalidScript("an assume() does not hold") from None
-        if not is_test_failure(error):
-            raise
-        return failure, skipped
-    if not script.ends:
-        machine._clean_up()
-        return None, skipped
-    try:
-        machine._end()
+        if script.ends:
+            end_run(execution)
+        elif is_regression_test:
+            _end_regression_test(execution, is_changed=bool(skipped))
+    except UnsatisfiedAssumption:
+        raise InvalidScript("an assume() does not hold") from None
     except BaseException as error:
         if not is_test_failure(error):
             raise
-        return machine._failure(error), skipped
+        return execution.failure_from(error), skipped
+    finally:
+        execution.clean_up()
     return None, skipped
 
 
-def initialize_without_hypothesis(machine: ScriptedMachine[Any]) -> None:
+def _end_regression_test(execution: Execution[Any], *, is_changed: bool) -> None:
+    """End a saved trace's entries. Raises :class:`InvalidScript` if they tested nothing.
+
+    If some were skipped, it finishes the work that they did, such as that of a renamed pod.
+    """
+    if is_changed and execution.fair_time and execution.definitions.kind is MachineKind.CLUSTER:
+        execution.take_fair_steps(execution.schedule.work())
+    if execution.kubectl_calls.are_all_rejected:
+        raise InvalidScript(execution.kubectl_calls.describe_rejections())
+
+
+def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     """Prepare an instance that plain code drives: check it, and call its initializers."""
-    machine._begin_script()
-    machine._check_own_invariants()
+    machine._wavetank.begin_script()
+    machine._wavetank.check_invariants()
     try:
         for call in _missing_initializers(machine, MachineScript(())):
             call_without_hypothesis(machine, call, {}, {})
@@ -120,21 +131,21 @@ def initialize_without_hypothesis(machine: ScriptedMachine[Any]) -> None:
 
 
 def _missing_initializers(
-    machine: ScriptedMachine[Any], script: MachineScript
+    machine: ModelMachine[Any], script: MachineScript
 ) -> Iterator[RuleInvocation]:
     """Yield calls of the initializers that the script lacks; every run needs them all."""
     called = {entry.rule for entry in script.entries if isinstance(entry, RuleInvocation)}
-    for name in sorted(machine._definitions.initializers - called):
-        if machine._definitions.rules[name].arguments:
+    for name in sorted(machine._wavetank.definitions.initializers - called):
+        if machine._wavetank.definitions.rules[name].arguments:
             raise InvalidScript(f"the arguments of @initialize {name} are unknown")
         yield RuleInvocation(name, {})
 
 
 def repeat_call_if_enabled(
-    machine: ScriptedMachine[Any], call: RuleInvocation, bundles: dict[str, list[Any]]
+    machine: ModelMachine[Any], call: RuleInvocation, bundles: dict[str, list[Any]]
 ) -> bool:
     """Repeat a call if Hypothesis could make it now. Return whether it was made."""
-    rule = machine._definitions.rules[call.rule]
+    rule = machine._wavetank.definitions.rules[call.rule]
     if set(call.arguments) != set(rule.arguments):
         raise InvalidScript(f"rule {call.rule} now takes other arguments")
     sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
@@ -144,23 +155,3 @@ def repeat_call_if_enabled(
         return False
     call_without_hypothesis(machine, call, call.replayed_arguments(), bundles)
     return True
-
-
-def call_without_hypothesis(
-    machine: ScriptedMachine[Any],
-    call: RuleInvocation,
-    arguments: dict[str, Any],
-    bundles: dict[str, list[Any]],
-) -> None:
-    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
-    rule = machine._definitions.rules[call.rule]
-    for name, source in rule.arguments.items():
-        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
-        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
-        if isinstance(source, Bundle) and consumes:
-            bundles[source.name].remove(call.arguments[name])
-    result = machine._call(call, rule.function, arguments)
-    is_multiple = type(result).__name__ == "MultipleResults"
-    for target in rule.targets:
-        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
-    machine._check_own_invariants()

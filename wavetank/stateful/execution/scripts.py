@@ -21,7 +21,7 @@ from hypothesis.errors import HypothesisException
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.own_invariants import is_failed_assertion
+from wavetank.stateful.options.own_invariants import is_failed_assertion
 from wavetank.stateful.support.strategy_values import sampled_from_values
 
 

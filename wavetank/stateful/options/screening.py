@@ -76,7 +76,7 @@ class BatchedScenarioSearch:
 
     @contextmanager
     def _recording(self) -> Iterator[None]:
-        """Record conditions for one batch only, because a test has no hook for its end."""
+        """Record conditions for one batch only, because a test without the runner has no end."""
         with record_condition_coverage(packages=COVERAGE_FEEDBACK_PACKAGES) as self._probes:
             clear_initial_state_cache()
             yield

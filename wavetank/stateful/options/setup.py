@@ -12,7 +12,6 @@ from attrs import evolve, frozen
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.core.defects.defect import Defect
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
@@ -31,13 +30,13 @@ from wavetank.core.variants.restrictions import (
     with_cluster_config,
 )
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
+from wavetank.invariants.invariant import Invariant, Kind, declared_invariants, is_user_declared
 from wavetank.invariants.renamed import present_name
 from wavetank.manifests.inventory.configuration import load_manifest_model
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Row
 from wavetank.search.timelines.target import user_invariant_checker
-from wavetank.stateful.options.selection import select_user_invariants
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -85,6 +84,8 @@ class MachineSetup:
 
 def load_machine_setup(machine: Any) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+    if definitions_of(machine).kind is MachineKind.ANY_MODEL:
+        return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
         return _build_machine_setup(machine)
     except BadInput as error:
@@ -100,7 +101,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
 
 def _build_machine_setup(machine: Any) -> MachineSetup:
     load_extensions()
-    machine.setup_state()
+    own = definitions_of(machine)
     modules = {each.__module__ for each in machine.__mro__}
     check_invariants(each for each in declared_invariants() if each.check.__module__ in modules)
     model = model_named(machine.model)
@@ -135,8 +136,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     start = Run(model, config, Checker.of(model, invariants))
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
-    generates = restrictions if _generates_clusters(machine, defect) else None
-    has_claims = machine._definitions.invariants or machine._has_own_teardown() or machine.refine
+    generates = restrictions if generates_clusters(machine) else None
+    has_claims = own.invariants or own.has_teardown or machine.refine
     return evolve(
         setup_from_run(start),
         notes=notes,
@@ -177,7 +178,7 @@ def without_builtin_invariants(setup: MachineSetup) -> MachineSetup:
     return evolve(setup, start=start, known=StepCache())
 
 
-def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
+def generates_clusters(machine: Any) -> bool:
     """Return whether each run draws its cluster, because nothing else defines one.
 
     A machine's own rules name objects, and many generated clusters never converge. With own rules
@@ -193,9 +194,10 @@ def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
         if not isinstance(clusters, SearchStrategy):
             raise BadInput("clusters: expected a strategy, such as wavetank.strategies.clusters()")
         return True
+    defect = None if machine.defect is None else defect_named(machine.defect)
     is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
     has_config = is_prepared or (defect is not None and defect.config is not None)
-    needs_example = machine.start_converged or machine.has_own_rules()
+    needs_example = machine.start_converged or bool(definitions_of(machine).rules)
     return machine.model in CLUSTER_GENERATING_MODELS and not (
         is_given or has_config or needs_example
     )
@@ -238,6 +240,22 @@ def _manifest_paths(machine: type[Any], manifests: Any) -> list[str]:
             str(found.relative_to(Path.cwd()) if found.is_relative_to(Path.cwd()) else found)
         )
     return paths
+
+
+def select_user_invariants(machine: Any, available: Sequence[Invariant]) -> list[Invariant]:
+    """Apply ``user_invariants``. The built-in invariants are all kept."""
+    listed = machine.user_invariants
+    if listed is None:
+        return list(available)
+    listed = [listed] if isinstance(listed, str) or callable(listed) else listed
+    chosen = {str(getattr(each, "__name__", each)) for each in listed}
+    known = {each.name for each in available if is_user_declared(each)}
+    for name in sorted(chosen - known):
+        raise BadInput(
+            f"user_invariants: {name!r} is not declared for the {machine.model} model with @always "
+            f"or a related decorator{did_you_mean(name, known)}"
+        )
+    return [each for each in available if each.name in chosen or not is_user_declared(each)]
 
 
 def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Invariant]:

@@ -6,77 +6,39 @@ reactions. A trace has the timeline and the length of each turn, so the same cod
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 from hypothesis.errors import UnsatisfiedAssumption
 
-from wavetank.core.runs.fair_schedule import MIN_SECONDS, FairSchedule
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.applicability import can_check_real_components
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
-from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.failures import CrashNode, CutNode
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
-from wavetank.stateful.execution.script_replay import script_replay_context
+from wavetank.stateful.execution.recovery import converge
+from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
-    MachineScript,
     is_test_failure,
 )
-from wavetank.stateful.phases.timelines import MachineTimelineTarget
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
 from wavetank.stateful.traces.machine_traces import failure_evidence
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine
     from wavetank.stateful.options.setup import MachineSetup
-
-T = TypeVar("T")
-
-SETTLE_SECONDS = 60
-"""The time for which effects play out, unless a node is lost and its pods must be evicted."""
-
-
-class RealProgramSchedule(FairSchedule):
-    """A fair schedule that skips no time, because no state shows the timers of a real program."""
-
-    def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
-        """Yield the steps of a fixed time, and then those until ``waits_until``."""
-        has_lost_node = any(isinstance(e, CrashNode | CutNode) for e in self.outages.held.values())
-        yield from self.run_for(MIN_SECONDS if has_lost_node else SETTLE_SECONDS)
-        yield from self.run_for(max(waits_until() - self._plane.clock, 0))
-
-    def _tick(self, seconds: int) -> PassTime:
-        return super()._tick(min(seconds, SECONDS_PER_ROUND))
-
-
-class UncachedStepRunner(StepCache):
-    """Takes the steps of one machine in place of its step cache, and caches nothing."""
-
-    def begin(self, setup: MachineSetup) -> Run[Any]:
-        """Return the run after its warm-up, given the machine's set-up for the model."""
-        raise NotImplementedError
-
-    def recover(self, run: Run[Any]) -> None:
-        """Take the recovery phase as one turn."""
-        raise NotImplementedError
-
-    def derive(self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
-        """Return ``make()``."""
-        return make()
 
 
 class _RecordedStepRunner(UncachedStepRunner):
@@ -128,17 +90,14 @@ def new_machine_instance(
     machine: type[ClusterMachine[Any]], turns: UncachedStepRunner
 ) -> ClusterMachine[Any]:
     """Return a new instance of a machine whose steps ``turns`` takes."""
-    machine.setup_state()
-    with script_replay_context(
-        MachineScript((), start=turns, fair_time=machine._wants_fair_time())
-    ):
-        return machine()
+    return new_machine_of_class(machine, turns)
 
 
 def run_and_capture_failure(
     machine: ClusterMachine[Any], work: Callable[[], None]
 ) -> MachineFailure | None:
     """Do ``work`` on an instance and clean it up. Return the failure, if any."""
+    execution = machine._wavetank
     try:
         with suppress(UnsatisfiedAssumption):
             work()
@@ -146,23 +105,22 @@ def run_and_capture_failure(
         if not is_test_failure(error):
             raise
         return evolve(
-            machine._failure(error), run=Run.resume(machine.current_run), start=None, ends=False
+            execution.failure_from(error), run=Run.resume(execution.run), start=None, ends=False
         )
     finally:
-        if not machine._has_torn_down:
-            machine._clean_up()
+        execution.clean_up()
     return None
 
 
 def recover_and_tear_down(machine: ClusterMachine[Any], turns: UncachedStepRunner) -> None:
     """Run the recovery phase and ``teardown``."""
-    turns.recover(machine.current_run)
-    machine._is_checked = False
-    machine._check_own_invariants()
-    machine._running = ""
-    if machine._has_own_teardown():
-        machine.converge()
-    machine._tear_down()
+    execution = machine._wavetank
+    turns.recover(execution.run)
+    execution.check_external_steps()
+    execution.running = ""
+    if execution.definitions.has_teardown:
+        converge(execution)
+    execution.tear_down()
 
 
 def play_plan(
@@ -173,13 +131,13 @@ def play_plan(
     """Play a plan to the end of ``teardown``. Entries that are not possible are skipped."""
 
     def play() -> None:
-        subject = MachineTimelineTarget(machine, turns)
-        subject.begin(())
-        if subject.is_abandoned:
+        target = MachineTimelineTarget(machine, turns)
+        target.begin(())
+        if target.is_abandoned:
             raise InvalidScript("an @initialize rule rejects its first arguments")
-        for each in plan(subject):
-            apply_disturbance(subject, each)
-        settle_and_recover(subject)
+        for each in plan(target):
+            apply_disturbance(target, each)
+        settle_and_recover(target)
         recover_and_tear_down(machine, turns)
 
     return run_and_capture_failure(machine, play)
@@ -190,7 +148,9 @@ def replay_real_trace(machine: type[ClusterMachine[Any]], trace: Trace) -> Repla
     turns, why, failure = _RecordedStepRunner(trace), "it no longer fails", None
     try:
         instance = new_machine_instance(machine, turns)
-        timeline = Timeline.from_json(instance.current_run.model, trace.made_by.get("timeline", ""))
+        timeline = Timeline.from_json(
+            instance._wavetank.run.model, trace.made_by.get("timeline", "")
+        )
         if timeline is None:
             raise InvalidScript("its timeline cannot be read")
         failure = play_plan(instance, turns, lambda _: (e for _, e in timeline.disturbances))

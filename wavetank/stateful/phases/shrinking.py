@@ -12,6 +12,7 @@ from attrs import define, field
 from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
+from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.model.cluster.clock import PassTime
@@ -19,6 +20,7 @@ from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
+from wavetank.stateful.execution.execution import build_violation_error
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import (
     MachineFailure,
@@ -26,11 +28,11 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     shrink_entries,
 )
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.phases.argument_shrinking import shrink_arguments
-from wavetank.stateful.traces.machine_traces import attach_trace
 
 if TYPE_CHECKING:
-    from wavetank.stateful.execution.execution import ScriptedMachine
+    from wavetank.stateful.base import ModelMachine
 
 MAX_SHRINK_STEPS = 15_000
 """Actions that each part of shrinking may execute. A limit in steps keeps it deterministic."""
@@ -44,18 +46,27 @@ class ShrinkSession:
     known: StepCache = field(factory=StepCache)
     readings: dict[int, tuple[CheckerState, CheckerState]] = field(factory=dict)
 
-    def attach(self, machine: ScriptedMachine[Any]) -> None:
-        run = machine.current_run
+    def attach(self, machine: ModelMachine[Any]) -> None:
+        run = machine._wavetank.run
         without_targets = run.readings, evolve(run.readings, unreached=())
         _, readings = self.readings.setdefault(id(run.readings), without_targets)
         run.use_checker(self.checker, readings)
-        machine.known = self.known
+        machine._wavetank.step_cache = self.known
         self.known.make_room()
 
 
-def shrink_failure(machine: ScriptedMachine[Any], found: MachineFailure) -> MachineFailure:
-    """Return the smallest failure of the same kind, with its trace attached to its error."""
+def is_plain_run(failure: MachineFailure) -> bool:
+    """Return whether a failure is only actions of a model, to be shrunk and saved as a hunt's."""
+    own = definitions_of(failure.machine)
+    has_own_code = bool(own.rules or own.invariants)
+    return own.kind is MachineKind.ANY_MODEL and failure.is_built_in and not has_own_code
+
+
+def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> MachineFailure:
+    """Return the smallest failure of the same kind."""
     run = found.run
+    if is_plain_run(found):
+        return evolve(found, error=build_violation_error(shrink(run, canonical=True).run))
     kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
     session = ShrinkSession(Checker.of(run.model, kept))
 
@@ -78,7 +89,7 @@ def shrink_failure(machine: ScriptedMachine[Any], found: MachineFailure) -> Mach
     entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
     if (entries := entries or attempt(found.script.entries)) is not None:
         entries = shrink_entries(entries, attempt, steps_left())
-        rules = machine._definitions.rules
+        rules = machine._wavetank.definitions.rules
         simpler = shrink_arguments(entries, rules, attempt, steps_left())
         if repr(simpler) != repr(entries):
             entries = shrink_entries(attempt(simpler) or entries, attempt, steps_left())
@@ -86,7 +97,6 @@ def shrink_failure(machine: ScriptedMachine[Any], found: MachineFailure) -> Mach
         best = rerun_script(machine, _with_simplest_start(machine, script, repeat)) or found
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
-    attach_trace(best, machine._defect_id())
     return best
 
 
@@ -106,15 +116,18 @@ def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInv
 
 
 def _with_simplest_start(
-    machine: ScriptedMachine[Any],
+    machine: ModelMachine[Any],
     script: MachineScript,
     repeat: Callable[[MachineScript], MachineFailure | None],
 ) -> MachineScript:
     """Return the script with the simplest start from which all of it runs and fails alike."""
-    tried: set[str] = set()
+    tried, generator = set[str](), machine._wavetank_test.starts
     best = repeat(script) if script.start is not None else None
     while best is not None:
-        script, starts, best = best.script, machine._simpler_starts(best), None
+        script, removes_objects, best = best.script, best.is_built_in, None
+        starts = (
+            generator.simpler(script.start, removes_objects=removes_objects) if generator else ()
+        )
         for name, start in starts:
             if name not in tried:
                 tried.add(name)

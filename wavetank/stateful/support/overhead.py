@@ -8,7 +8,7 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from time import perf_counter
 
 from hypothesis.control import current_build_context, currently_in_test_context
@@ -17,6 +17,7 @@ from wavetank.core.support.garbage_collection import GC_THRESHOLD
 
 _PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"
 _TIMING_MODULE = "hypothesis.internal.conjecture.junkdrawer"
+_STATISTICS_MODULE = "hypothesis.statistics"
 
 
 def skip_wavetank_constant_scan() -> None:
@@ -58,3 +59,9 @@ def reset_hypothesis_targets() -> None:
     """Let another instance of a machine call ``target()``, which a test case may do only once."""
     if currently_in_test_context():
         getattr(current_build_context().data, "target_observations", {}).clear()
+
+
+def without_statistics() -> AbstractContextManager[object]:
+    """Keep the block's tests from replacing the figures of ``--hypothesis-show-statistics``."""
+    collector = getattr(sys.modules.get(_STATISTICS_MODULE), "collector", None)
+    return nullcontext() if collector is None else collector.with_value(None)

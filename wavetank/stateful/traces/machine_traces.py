@@ -7,13 +7,9 @@ therefore a regression test: it fails until the cause is fixed, and again if the
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any, TypeVar
-
-from hypothesis import HealthCheck, Phase, given, settings
-from hypothesis import strategies as st
-from hypothesis.control import currently_in_test_context
+from typing import Any
 
 from wavetank.core.extensions import Extension, extensions_needed_by, loaded_extensions
 from wavetank.core.models import model_named
@@ -42,14 +38,13 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     RuleInvocation,
 )
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.rule_arguments import (
     UnusableArguments,
     describe_argument,
     dump_arguments,
     load_arguments,
 )
-
-T = TypeVar("T")
 
 MAX_EVIDENCE_LINES = 4
 MAX_EVIDENCE_LENGTH = 200
@@ -254,29 +249,3 @@ def _verdict_for_passing_replay(
     if is_partial:
         why += f", but only {len(taken)} of its {len(saved)} faults and user operations took effect"
     return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)
-
-
-def run_in_hypothesis_test(work: Callable[[], T]) -> T:
-    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
-    if currently_in_test_context():
-        return work()
-    results: list[T] = []
-    errors: list[BaseException] = []
-
-    @settings(
-        database=None,
-        deadline=None,
-        phases=[Phase.generate],
-        suppress_health_check=list(HealthCheck),
-    )
-    @given(st.none())
-    def run_once(_: None) -> None:
-        try:
-            results.append(work())
-        except (Exception, InvalidScript) as error:
-            errors.append(error)
-
-    run_once()
-    if errors:
-        raise errors[0]
-    return results[0]

@@ -55,19 +55,21 @@ def invariant_deadlines(machine: type[Any], invariants: Sequence[Any]) -> dict[s
 
 
 class UserInvariantChecker:
-    """Checks the ``invariants`` of one machine instance.
+    """Checks the ``invariants`` of one machine instance, whose simulated time ``clock`` returns.
 
     - ``evaluated``: the names of those whose preconditions have held.
     - ``false_since``: when each one with a deadline became false, if it still is.
     """
 
-    def __init__(self, invariants: Sequence[Any], deadlines: dict[str, int]) -> None:
-        self._invariants, self._deadlines = invariants, deadlines
+    def __init__(
+        self, invariants: Sequence[Any], deadlines: dict[str, int], clock: Callable[[], int]
+    ) -> None:
+        self._invariants, self._deadlines, self._clock = invariants, deadlines, clock
         self.evaluated: set[str] = set()
         self.false_since: dict[str, int] = {}
 
     def check(self, machine: Any, is_initialized: bool, on_begin: Callable[[str], None]) -> None:
-        """Raise the first failure. ``on_begin`` is told each name before it is evaluated."""
+        """Raise the first failure. ``on_begin`` is called with each name before it is evaluated."""
         for each in self._invariants:
             on_begin(name := each.function.__name__)
             applies = is_initialized or each.check_during_init
@@ -95,7 +97,7 @@ class UserInvariantChecker:
         except BaseException as error:
             if not is_failed_assertion(error):
                 raise
-            now, limit = machine._model_time(), self._deadlines[name]
+            now, limit = self._clock(), self._deadlines[name]
             seconds = now - self.false_since.setdefault(name, now)
             if seconds <= limit:
                 return None

@@ -1,0 +1,62 @@
+"""Faults that a user's rule injects and heals by name, as in ``inject("crash_node", "n1")``."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+import attrs
+
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.variants.restrictions import fault_named
+from wavetank.model.interface import Action, Row
+from wavetank.stateful.execution.budgets import allow_extra_fault
+from wavetank.stateful.execution.execution import Execution
+
+
+def inject_extra_fault(execution: Execution[Any], fault: str, target: tuple[Any, ...]) -> bool:
+    """Inject a fault outside the run's limits. Return whether it was possible."""
+    run = execution.run
+    row, limit = _checked_fault_rule(run, fault, target), fault_named(run.model, fault)
+    granted = execution.with_raised_limit(limit, partial(allow_extra_fault, run, limit))
+    for action in row.enabled(granted.state):
+        if _hits(action, target):
+            execution.run = granted
+            return execution.advance_if_enabled(action, as_is=True)
+    return False
+
+
+def heal_faults(execution: Execution[Any], fault: str | None, target: tuple[Any, ...]) -> bool:
+    """End the faults that match, or all if ``fault`` is None. Return whether any was in place."""
+    model, schedule = execution.run.model, execution.schedule
+    limit = None if fault is None else _checked_fault_rule(execution.run, fault, target).fault
+    repairs = [
+        repair
+        for repair, cause in schedule.outages.held.items()
+        if limit in (None, getattr(model.rule_of(cause), "fault", None)) and _hits(cause, target)
+    ]
+    execution.take_fair_steps(schedule.heal(repairs))
+    return bool(repairs)
+
+
+def _hits(action: Action, target: tuple[Any, ...]) -> bool:
+    return attrs.astuple(action, recurse=False)[: len(target)] == target  # type: ignore[arg-type]
+
+
+def _checked_fault_rule(run: Run[Any], fault: str, target: tuple[Any, ...]) -> Row[Any]:
+    """Return the model's rule for a fault. Raises ``BadInput`` for an unknown name or target."""
+    limit = fault_named(run.model, fault)
+    rows = [row for row in run.model.rules if row.fault == limit]
+    row = next((row for row in rows if row.name.rpartition(".")[2] == fault), rows[0])
+    fields = [field.name for field in attrs.fields(row.action)]  # type: ignore[arg-type]
+    if len(target) > len(fields):
+        raise BadInput(f"inject: {row.name} takes {', '.join(fields) or 'no target'}")
+    known = list(row.domains(run.state)[0]) if target else []
+    if target and target[0] not in known:
+        raise BadInput(
+            f"inject: {row.name}: unknown {fields[0]} {target[0]!r}"
+            f"{did_you_mean(str(target[0]), list(map(str, known)))}; "
+            f"choose from: {', '.join(map(repr, known))}"
+        )
+    return row

@@ -1,0 +1,81 @@
+"""The end of a run: the faults stop, the system must converge, and ``teardown`` runs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.core.runs.recovery import run_recovery_phase
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
+from wavetank.model.interface import Action
+from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
+from wavetank.stateful.execution.scripts import EntryActionSpan
+from wavetank.stateful.options.definitions import MachineKind
+
+
+def end_run(execution: Execution[Any]) -> None:
+    """Run the recovery phase and ``teardown``. After a failure, the caller must clean up."""
+    execution.take_opening()
+    execution.phase, entries = RunPhase.RECOVERY, len(execution.spans)
+    execution.steps_before_recovery = len(execution.run.actions)
+    finished = _recover(execution)
+    execution.running = ""
+    if execution.definitions.kind is MachineKind.ANY_MODEL:
+        if execution.mode is RunMode.LIVE:
+            machine: Any = execution.machine
+            machine.on_run(finished)
+    elif execution.definitions.has_teardown:
+        run = execution.run
+        if len(run.actions) > len(finished.actions):  # these steps left the readings behind
+            run.use_checker(execution.setup.unchecked, run.readings)
+        converge(execution)
+        execution.check_last_action()
+    del execution.spans[entries:]
+    execution.tear_down()
+
+
+def _recover(execution: Execution[Any]) -> Run[Any]:
+    """Check the ``eventually`` invariants, and the user's on the way.
+
+    Return a copy of the run that has the outcome of its recovery, but not the steps.
+    """
+    run, spans = execution.run, execution.spans
+    steps, entries = len(run.actions), len(spans)
+    finished = Run.resume(run)
+    finished.inherit(run.inherited)
+
+    def record(action: Action, state: Any) -> None:
+        spans.append(EntryActionSpan(action, len(run.actions), len(run.actions) + 1))
+        before = run.state
+        run.append(action, state, run.readings, run.observed)
+        execution.note_step(before, action)
+
+    def check(action: Action, state: Any) -> None:
+        record(action, state)
+        execution.check_external_steps()
+
+    recovery = run_recovery_phase(run.checker, run.readings, run.state, check, execution.steps_for)
+    if recovery.verdict == "violated":
+        record(recovery.actions[-1], recovery.state)
+    elif recovery.findings:
+        run.roll_back(run.state, run.readings, steps)
+        del spans[entries:]
+        execution.phase = RunPhase.NOT_RECOVERED
+    is_stuck = execution.phase is RunPhase.NOT_RECOVERED
+    run.set_outcome(recovery.findings, recovery if is_stuck else run.recovery)
+    execution.raise_findings()
+    finished.set_outcome((), recovery)
+    return finished
+
+
+def converge(execution: Execution[Any], max_rounds: int = 30) -> bool:
+    """Take rounds of recovery until two in a row leave no work. Return whether the last did."""
+    was_converged = False
+    for _ in range(min(max_rounds, MAX_ROUNDS)):
+        execution.take_enabled(execution.run.model.recovery(execution.run.state))
+        is_converged = not pending_work(execution.run.state)
+        if was_converged and is_converged:
+            break
+        was_converged = is_converged
+    execution.failed_waits["converge"] += not was_converged and execution.running != ""
+    return was_converged

@@ -1,0 +1,211 @@
+"""What a machine does when Hypothesis calls it: in ``__init__``, a rule, a check and ``teardown``.
+
+Any failure is handled alike, whether a built-in invariant or the user's ``assert`` raised it. Under
+the runner it is only recorded here, and shrunk once Hypothesis has returned.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import partial, wraps
+from inspect import getclosurevars, isfunction
+from sys import exception as current_exception
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+
+from attrs import evolve
+from hypothesis.control import cleanup, current_build_context, currently_in_test_context
+from hypothesis.errors import InvalidDefinition
+
+from wavetank.core.support.errors import BadInput
+from wavetank.stateful.execution.execution import Execution, RunMode
+from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.script_replay import SCRIPT_BEING_REPLAYED, rerun_script
+from wavetank.stateful.execution.scripts import (
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+    is_test_failure,
+)
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.options.definitions import MachineKind, definitions_of, is_built_in_rule
+from wavetank.stateful.options.setup import MachineSetup, without_builtin_invariants
+from wavetank.stateful.phases.context import CaseSource, case_conditions
+from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
+from wavetank.stateful.phases.stored_timelines import draw_case_key, play_timeline_of_case
+from wavetank.stateful.phases.timelines import has_timelines
+from wavetank.stateful.phases.without_runner import search_timelines_if_skipped, shrink_and_report
+from wavetank.stateful.statistics import count_run, count_scenario, count_user_code, totals_of
+from wavetank.stateful.support.overhead import skip_wavetank_constant_scan
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.options.generated_clusters import RunStart, RunStartGenerator
+
+T = TypeVar("T")
+
+
+# The beginning of a run.
+
+
+def begin_execution(machine: ModelMachine[Any]) -> Execution[Any]:
+    """Return the execution of a new instance: a new run, or one at the start of a script."""
+    if (script := SCRIPT_BEING_REPLAYED.get()) is not None:
+        setup, start = _resume_start(machine, script.start)
+        return Execution(machine, setup, RunMode.REPLAY, start, script.fair_time)
+    fair_time = definitions_of(type(machine)).wants_fair_time
+    if currently_in_test_context():
+        execution = _begin_test_case(machine, fair_time)
+    else:
+        execution = Execution(
+            machine, _resume_start(machine, None)[0], RunMode.LIVE, None, fair_time
+        )
+    skip_wavetank_constant_scan()
+    return execution
+
+
+def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[Any]:
+    """Begin a run in Hypothesis's present case, which draws its cluster if the machine has none."""
+    context, conditions = current_build_context(), ExitStack()
+    cleanup(conditions.close)
+    conditions.enter_context(case_conditions(machine.defect))
+    setup, start = machine._wavetank_test.setup(), None
+    if setup.generates is not None:
+        starts = _start_generator(machine)
+        skip_wavetank_constant_scan()
+        start = starts.draw(context.data.draw)
+        setup = start.setup
+    execution = Execution(machine, setup, RunMode.LIVE, start, fair_time)
+    execution.opening = () if start is None else start.opening
+    if not getattr(context, "is_final", False):
+        cleanup(
+            lambda: count_run(type(machine), setup, execution.run, execution.steps_before_recovery)
+        )
+        cleanup(lambda: count_user_code(machine))
+    return execution
+
+
+def _resume_start(machine: ModelMachine[Any], start: Any) -> tuple[MachineSetup, Any]:
+    """Return the set-up for a script's start, and the start as the run records it."""
+    shared = machine._wavetank_test.setup()
+    if isinstance(start, UncachedStepRunner):
+        return evolve(shared, start=start.begin(shared), known=start), start
+    if shared.generates is None:
+        return shared, start
+    starts = _start_generator(machine)
+    if isinstance(start, shared.start.model.config):
+        start = starts.resume(start)
+    return shared if start is None else start.setup, start
+
+
+def _start_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
+    """Return the source of the test's generated clusters."""
+    from wavetank.stateful.options.generated_clusters import RunStartGenerator  # slow to import
+
+    test, definitions = machine._wavetank_test, definitions_of(type(machine))
+
+    def fails_own_checks(start: RunStart) -> bool:
+        start = evolve(start, setup=without_builtin_invariants(start.setup))
+        script = MachineScript(start.opening, start=start, fair_time=definitions.wants_fair_time)
+        return rerun_script(machine, script) is not None
+
+    if test.starts is None:
+        setup = test.setup()
+        assert setup.generates is not None
+        test.starts = RunStartGenerator(
+            setup,
+            setup.generates,
+            getattr(machine, "clusters", None),
+            partial(count_scenario, type(machine), setup),
+            fails_own_checks if definitions.invariants else None,
+        )
+    return test.starts
+
+
+# Checks, rules and the end.
+
+
+def check_invariants(machine: ModelMachine[Any], *args: Any, **kwargs: Any) -> None:
+    """Check the user's invariants. Hypothesis calls this first, and after every rule."""
+    execution = machine._wavetank
+    if is_first := execution.first_action is None:
+        machine._wavetank_factory = _find_machine_factory() or machine._wavetank_factory
+    execution.begin_script()
+    run_guarded(machine, execution.check_invariants)
+    is_new_case = is_first and execution.mode is RunMode.LIVE and currently_in_test_context()
+    if is_new_case and has_timelines(machine):
+        draw = current_build_context().data.draw
+        key = draw_case_key(draw)
+        search_timelines_if_skipped(machine, key)
+        if (found := play_timeline_of_case(machine, key, draw)) is not None:
+            _raise_failure(machine, found)
+
+
+def _find_machine_factory() -> Any:
+    """Return the function that ``run_state_machine_as_test`` was given, if any can be found.
+
+    A factory may build new arguments for each instance, or change the instance afterwards.
+    """
+    context = current_build_context() if currently_in_test_context() else None
+    handle = getattr(getattr(context, "wrapped_test", None), "hypothesis", None)
+    test = getattr(handle, "inner_test", None)
+    names = getclosurevars(test).nonlocals if isfunction(test) else {}
+    factory = names.get("state_machine_factory")
+    return None if isinstance(factory, type) else factory
+
+
+def guarded_rule(rule: Any) -> Any:
+    """Return a copy of a Hypothesis rule that records its calls and handles its failures."""
+    function = rule.function
+
+    @wraps(function)
+    def run(machine: ModelMachine[Any], /, **arguments: Any) -> Any:
+        if is_built_in_rule(function):
+            return run_guarded(machine, lambda: function(machine, **arguments))
+        call, passed = RuleInvocation.record(function.__name__, arguments)
+        return run_guarded(machine, lambda: machine._wavetank.call_rule(call, function, passed))
+
+    return dataclasses.replace(rule, function=run)
+
+
+def end_test_case(machine: ModelMachine[Any], outer_error: BaseException | None) -> None:
+    """End the run, or only clean up if an error has cut it short. This stands in for ``teardown``.
+
+    ``outer_error`` is the exception that was being handled when the run began.
+    """
+    execution = machine._wavetank
+    try:
+        if current_exception() is outer_error and execution.first_action is not None:
+            run_guarded(machine, partial(end_run, execution))
+    finally:
+        execution.clean_up()
+
+
+# Failures.
+
+
+def run_guarded(machine: ModelMachine[Any], work: Callable[[], T]) -> T:
+    """Run ``work``, and handle its failure as one of the machine's run."""
+    try:
+        return work()
+    except BaseException as error:
+        if isinstance(error, BadInput | InvalidDefinition):
+            stop_hypothesis_shrinking()
+        if not is_test_failure(error):
+            raise
+        found = machine._wavetank.failure_from(error)
+    return _raise_failure(machine, found)
+
+
+def _raise_failure(machine: Any, found: MachineFailure) -> NoReturn:
+    test, execution = machine._wavetank_test, machine._wavetank
+    if execution.definitions.kind is MachineKind.ANY_MODEL:
+        machine.on_run(found.run)
+    totals_of(type(machine), execution.setup).has_failed = True
+    is_final = stop_hypothesis_shrinking()
+    if test.source is CaseSource.WITHOUT_RUNNER:
+        found = shrink_and_report(machine, found, is_final=is_final)
+    else:
+        test.record_failure(machine, found)
+    raise found.error.with_traceback(found.traceback)

@@ -1,0 +1,90 @@
+"""The code that a machine class defines: the user's rules, invariants and ``teardown``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from enum import Enum, auto
+from typing import Any
+
+from attrs import frozen
+from hypothesis.stateful import RuleBasedStateMachine
+
+from wavetank.core.runs.run import Run
+from wavetank.stateful.options.own_invariants import invariant_deadlines
+
+
+class MachineKind(Enum):
+    """The base class of a machine, as far as it changes how the machine is run."""
+
+    MODEL = auto()
+    """``ModelMachine``: its options name a model and configure it."""
+
+    CLUSTER = auto()
+    """``ClusterMachine``: it also has simulated time and timelines."""
+
+    ANY_MODEL = auto()
+    """From ``machine_for``: it was given a model, a configuration, invariants and ``on_run``."""
+
+
+def ignore_run(run: Run[Any]) -> None:
+    """Do nothing. This is the default ``on_run`` of ``machine_for``."""
+
+
+def is_built_in_rule(function: Callable[..., Any]) -> bool:
+    """Return whether a rule is one of wavetank's, and not the user's."""
+    return function.__module__.startswith("wavetank.stateful.")
+
+
+@frozen
+class MachineDefinitions:
+    """The user's own ``rules``, ``initializers``, ``invariants`` and ``deadlines`` in one class."""
+
+    machine: Any
+    kind: MachineKind
+    rules: dict[str, Any]
+    initializers: frozenset[str]
+    invariants: tuple[Any, ...]
+    deadlines: dict[str, int]
+
+    @classmethod
+    def read(cls, machine: Any, table: Any) -> MachineDefinitions:
+        """Read them from Hypothesis's table of a class. Raises ``InvalidDefinition``."""
+        rules = (*table.rules, *table.initializers)
+        return cls(
+            machine,
+            machine._wavetank_kind,
+            {each.function.__name__: each for each in rules if not is_built_in_rule(each.function)},
+            frozenset(each.function.__name__ for each in table.initializers),
+            tuple(table.invariants),
+            invariant_deadlines(machine, table.invariants),
+        )
+
+    @property
+    def has_teardown(self) -> bool:
+        """Whether the user has defined ``teardown``."""
+        return self.machine.teardown is not RuleBasedStateMachine.teardown
+
+    @property
+    def has_assertions(self) -> bool:
+        """Whether code of the user's runs besides invariants, and may assert something."""
+        has_callback = self.kind is MachineKind.ANY_MODEL and self.machine.on_run is not ignore_run
+        return bool(self.rules) or self.has_teardown or has_callback
+
+    @property
+    def wants_fair_time(self) -> bool:
+        """Whether a new run passes time fairly. A replay follows its script instead."""
+        machine = self.machine
+        if self.kind is not MachineKind.CLUSTER:
+            return False
+        if machine.fair_time is not None:
+            return bool(machine.fair_time)
+        has_own_code = bool(self.invariants or self.rules) or self.has_teardown
+        has_durations = bool(self.deadlines or machine.fault_seconds)
+        return has_durations or (machine.faults is not None and has_own_code)
+
+
+def definitions_of(machine: Any) -> MachineDefinitions:
+    """Return the definitions of a machine class. Raises ``InvalidDefinition``."""
+    machine.setup_state()
+    definitions: MachineDefinitions = machine._wavetank_definitions
+    return definitions

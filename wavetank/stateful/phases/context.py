@@ -1,0 +1,143 @@
+"""What the phases of one test and all its machine instances share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from enum import Enum, auto
+from typing import TYPE_CHECKING, Any
+
+from attrs import Factory, define, field
+from hypothesis import Phase, settings
+from hypothesis.control import current_build_context, currently_in_test_context
+
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.support.errors import BadInput
+from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.options.setup import MachineSetup, load_machine_setup
+from wavetank.stateful.statistics import counting_totals
+from wavetank.stateful.support.overhead import reduced_gc_frequency
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.options.generated_clusters import RunStartGenerator
+    from wavetank.stateful.phases.timelines import TimelineOutcome
+
+
+class CaseSource(Enum):
+    """Why Hypothesis is running test cases of a machine."""
+
+    STORED_FAILURES = auto()
+    """The runner replays the example database or ``@reproduce_failure``."""
+
+    RANDOM_RUNS = auto()
+    """The runner has passed the timelines, and lets Hypothesis generate cases."""
+
+    WITHOUT_RUNNER = auto()
+    """Other code has started Hypothesis. See ``without_runner.py``."""
+
+
+@define(eq=False)
+class CaseFailure:
+    """A failure that was ``found`` on an instance, ``machine``, and its ``shrunk`` form.
+
+    ``hypothesis_notes`` are those that Hypothesis has added to the error, such as the rules called.
+    """
+
+    machine: ModelMachine[Any]
+    found: MachineFailure
+    shrunk: MachineFailure = field(default=Factory(lambda self: self.found, takes_self=True))
+    hypothesis_notes: list[str] = field(factory=list)
+
+
+class MachineTest:
+    """One test of a ``machine`` class.
+
+    - ``source``: why Hypothesis is running it.
+    - ``timelines``: the outcome of their search, or None if it has not run.
+    - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
+    - ``starts``: the source of generated clusters, if the machine has them.
+    - ``last_shrunk``: without the runner, the last failure's script and its shrunk form.
+    """
+
+    def __init__(self, machine: type[ModelMachine[Any]]) -> None:
+        self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
+        self.timelines: TimelineOutcome | None = None
+        self.timeline_plans: dict[bytes, object] = {}
+        self.starts: RunStartGenerator | None = None
+        self.last_shrunk: tuple[str, MachineFailure] | None = None
+        self._setup: MachineSetup | str | None = None
+        self._failures: dict[int, tuple[CaseFailure, int]] = {}
+
+    def setup(self) -> MachineSetup:
+        """Return the set-up. The first instance loads it: its ``__init__`` may write manifests."""
+        if self._setup is None:
+            try:
+                self._setup = load_machine_setup(self.machine)
+            except BadInput as error:
+                self._setup = str(error)
+        if isinstance(self._setup, str):
+            raise BadInput(self._setup)
+        return self._setup
+
+    def may_generate(self, wanted: settings) -> bool:
+        """Return whether the test looks for new failures, and does not only replay stored ones."""
+        blob = getattr(self.machine, "_hypothesis_internal_use_reproduce_failure", None)
+        return blob is None and Phase.generate in wanted.phases
+
+    def record_failure(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
+        """Keep a failure whose error is about to be raised to Hypothesis."""
+        own_notes = len(getattr(found.error, "__notes__", ()))
+        self._failures[id(found.error)] = CaseFailure(machine, found), own_notes
+
+    def failures_in(self, error: BaseException) -> list[CaseFailure]:
+        """Return the failures that Hypothesis has raised, with its notes taken off their errors."""
+        if id(error) in self._failures:
+            failure, own_notes = self._failures.pop(id(error))
+            notes = getattr(error, "__notes__", [])
+            failure.hypothesis_notes, notes[own_notes:] = notes[own_notes:], []
+            return [failure]
+        members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+        return [failure for member in members for failure in self.failures_in(member)]
+
+
+_RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", default=None)
+
+
+@contextmanager
+def set_up_test(machine: type[ModelMachine[Any]]) -> Iterator[MachineTest]:
+    """Begin the runner's test of a class. The instances that the block constructs belong to it."""
+    definitions_of(machine)  # rejects invalid ones
+    test = MachineTest(machine)
+    token = _RUNNING_TEST.set(test)
+    try:
+        with counting_totals(machine):
+            yield test
+    finally:
+        _RUNNING_TEST.reset(token)
+
+
+def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
+    """Return the test to which a new instance belongs.
+
+    Without the runner, each Hypothesis test has one, because manifests may change between tests.
+    """
+    if (test := _RUNNING_TEST.get()) is not None and test.machine is machine:
+        return test
+    context = current_build_context() if currently_in_test_context() else None
+    if (function := getattr(context, "wrapped_test", None)) is None:
+        return MachineTest(machine)
+    tests: dict[type, MachineTest] = vars(function).setdefault("wavetank_tests", {})
+    return tests.setdefault(machine, MachineTest(machine))
+
+
+@contextmanager
+def case_conditions(defect: str | None) -> Iterator[None]:
+    """Inject the machine's bug during the block, and collect garbage less often."""
+    with ExitStack() as stack:
+        stack.enter_context(reduced_gc_frequency())
+        if defect is not None:
+            stack.enter_context(put_back(defect_named(defect)))
+        yield

@@ -1,0 +1,52 @@
+"""The two phases in which Hypothesis drives the machine: stored failures, and random runs.
+
+Each returns the error that Hypothesis has raised, not yet shrunk, or None.
+"""
+
+from __future__ import annotations
+
+from unittest import SkipTest
+
+from hypothesis import Phase, settings
+from hypothesis.errors import Unsatisfiable
+from hypothesis.stateful import run_state_machine_as_test
+
+from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.phases.context import CaseSource, MachineTest
+
+REUSED_SHARE = 0.1
+"""The share of ``max_examples`` that Hypothesis spends on stored cases when it also generates."""
+
+
+def replay_stored_failures(test: MachineTest, wanted: settings) -> BaseException | None:
+    """Replay the example database or ``@reproduce_failure``. It takes no search to fail again."""
+    if not test.may_generate(wanted):
+        return _run_hypothesis(test, CaseSource.STORED_FAILURES, wanted)
+    if wanted.database is None or Phase.reuse not in wanted.phases:
+        return None
+    only_reuse = settings(
+        wanted,
+        phases=[each for each in wanted.phases if each not in (Phase.generate, Phase.target)],
+        max_examples=max(int(REUSED_SHARE * wanted.max_examples), 2),
+    )
+    error = _run_hypothesis(test, CaseSource.STORED_FAILURES, only_reuse)
+    has_no_valid_case = isinstance(error, SkipTest | Unsatisfiable)
+    return None if has_no_valid_case else error
+
+
+def run_random_cases(test: MachineTest, wanted: settings) -> BaseException | None:
+    """Run Hypothesis with the test's own settings and seed."""
+    return _run_hypothesis(test, CaseSource.RANDOM_RUNS, wanted)
+
+
+def _run_hypothesis(
+    test: MachineTest, source: CaseSource, wanted: settings
+) -> BaseException | None:
+    test.source, test.timeline_plans = source, {}
+    try:
+        run_state_machine_as_test(test.machine, settings=wanted)
+    except BaseException as error:
+        if not isinstance(error, Exception | BaseExceptionGroup) and not is_test_failure(error):
+            raise
+        return error
+    return None

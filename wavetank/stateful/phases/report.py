@@ -1,0 +1,36 @@
+"""The last phase: turns shrunk failures into the error with which the test fails."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.defects.bank import defect_named
+from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.phases.context import CaseFailure
+from wavetank.stateful.phases.shrinking import is_plain_run
+from wavetank.stateful.traces.machine_traces import attach_trace
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -> None:
+    """Give the failure's error its steps and its trace. That of a plain run carries the run."""
+    if not is_plain_run(failure):
+        attach_trace(failure, None if machine.defect is None else defect_named(machine.defect).id)
+
+
+def error_to_report(error: BaseException, failures: Sequence[CaseFailure]) -> BaseException:
+    """Return the error that Hypothesis has raised, with each failure replaced by its shrunk one."""
+    for each in failures:
+        if each.found.error is error:
+            for note in each.hypothesis_notes:
+                each.shrunk.error.add_note(note)
+            return each.shrunk.error.with_traceback(each.shrunk.traceback)
+    if not failures or not isinstance(error, BaseExceptionGroup):
+        return error
+    group = error.derive([error_to_report(member, failures) for member in error.exceptions])
+    for note in getattr(error, "__notes__", ()):
+        group.add_note(note)
+    return group.with_traceback(error.__traceback__)

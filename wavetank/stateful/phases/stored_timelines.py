@@ -1,0 +1,80 @@
+"""Hands a failing timeline to Hypothesis, as the first draws of a test case that plays it again.
+
+The example database and ``@reproduce_failure`` therefore hold the timeline itself, and repeat it
+without the search.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from hypothesis import reject
+from hypothesis import strategies as st
+
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.search.timelines.playback import play_timeline
+from wavetank.search.timelines.timeline import Timeline
+from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.timelines import TimelineOutcome, play_on_new_instance
+from wavetank.stateful.support.overhead import exclude_from_deadline
+from wavetank.stateful.support.stored_draws import DrawFunction, read_text_draws, write_text_draws
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+FAILING_TIMELINE_ATTEMPTS = 3
+"""Number of cases that are given a failing timeline, because Hypothesis may abandon one."""
+
+_KEY_BYTES = 8
+_ABANDON_CASE = object()
+
+
+def draw_case_key(draw: DrawFunction) -> bytes:
+    """Make a test case's first draw, which tells it from the others."""
+    key: bytes = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
+    return key
+
+
+def play_timeline_of_case(
+    machine: ModelMachine[Any], key: bytes, draw: DrawFunction
+) -> MachineFailure | None:
+    """Write or read a case's timeline, and return its failure. Most cases have none.
+
+    Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
+    """
+    test = machine._wavetank_test
+    if key not in test.timeline_plans:
+        test.timeline_plans[key] = _plan_case(test, key)
+    plan = test.timeline_plans[key]
+    if plan is _ABANDON_CASE:
+        reject()
+    searched = plan if isinstance(plan, TimelineOutcome) else TimelineOutcome()
+    if (text := searched.failing_timeline) is not None:
+        write_text_draws(draw, text)
+    else:
+        text = read_text_draws(draw)
+    timeline = None if text is None else Timeline.from_json(machine._wavetank.run.model, text)
+    if timeline is None:
+        return None
+    with exclude_from_deadline():
+        failure = play_on_new_instance(
+            machine, StepCache(), partial(play_timeline, timeline=timeline)
+        )
+    if failure is None and searched.bad_input is not None:
+        raise searched.bad_input  # from a precondition, which only the search evaluates there
+    return failure or searched.failure  # the user's code may be flaky
+
+
+def _plan_case(test: MachineTest, key: bytes) -> object:
+    """Return the search's outcome if a new case should repeat its failure, and else None.
+
+    The case with the key zero is abandoned instead. Without the runner, its replay would search
+    again before reading the timeline.
+    """
+    outcome = test.timelines
+    attempts = sum(plan is outcome for plan in test.timeline_plans.values())
+    if outcome is None or not outcome.failing_timeline or attempts >= FAILING_TIMELINE_ATTEMPTS:
+        return None
+    return outcome if any(key) else _ABANDON_CASE

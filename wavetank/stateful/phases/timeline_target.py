@@ -1,0 +1,173 @@
+"""A machine instance as the target of a timeline: it takes the steps, and calls the own rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from math import prod
+from types import NoneType
+from typing import TYPE_CHECKING, Any
+
+from hypothesis import strategies as st
+from hypothesis.errors import UnsatisfiedAssumption
+from hypothesis.stateful import Bundle
+
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.round_robin import interleave
+from wavetank.invariants.invariant import Kind, is_user_declared
+from wavetank.model.interface import Action
+from wavetank.search.timelines.disturbances import disturbance_rules
+from wavetank.search.timelines.search import (
+    MAX_CALLS_PER_RULE,
+    MAX_INITIALIZER_COMBINATIONS,
+)
+from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
+from wavetank.search.timelines.timeline import RuleChoice
+from wavetank.stateful.execution.execution import call_without_hypothesis
+from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    RuleInvocation,
+    copy_containers,
+)
+from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+class _ArgumentPicker(st.DataObject):
+    """Chooses a call's arguments, and stands in for its ``st.data()``, by the indexes ``picks``."""
+
+    def __init__(self, picks: ArgumentIndexes) -> None:
+        self._picks = picks
+        self._widths: list[int] = []
+
+    def __repr__(self) -> str:
+        return "data(...)"
+
+    def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
+        return copy_containers(choose_example(strategy, self.choose))
+
+    def choose(self, values: Sequence[Any]) -> Any:
+        """Return the next pick among the values."""
+        position = len(self._widths)
+        self._widths.append(len(values))
+        index = self._picks[position] if position < len(self._picks) else 0
+        if index >= len(values):
+            raise InvalidScript("there is no such value")
+        return values[index]
+
+    def is_sample(self, limit: int) -> bool:
+        """Return whether ``limit`` calls leave out some of the values or their combinations."""
+        return prod(self._widths) > limit or max(self._widths, default=0) >= MAX_EXAMPLES
+
+    def others(self) -> list[ArgumentIndexes]:
+        """Return the picks that differ from these in one of the choices that they left open."""
+
+        def vary(position: int) -> Iterator[ArgumentIndexes]:
+            first = (*self._picks, *(0,) * (position - len(self._picks)))
+            return ((*first, index) for index in range(1, self._widths[position]))
+
+        return list(interleave(map(vary, range(len(self._picks), len(self._widths)))))
+
+
+class MachineTimelineTarget(TimelineTarget):
+    """A new instance of a machine, with its own rules and invariants."""
+
+    def __init__(self, machine: ModelMachine[Any], known: StepCache) -> None:
+        self._machine, self._execution = machine, machine._wavetank
+        self._definitions, setup = self._execution.definitions, self._execution.setup
+        self._bundles: dict[str, list[Any]] = {}
+        self._claims, self.rules = setup.claims, disturbance_rules(setup.start)
+        self.schedule, self._execution.step_cache = self._execution.schedule, known
+
+    @property
+    def run(self) -> Run[Any]:
+        return self._execution.run
+
+    def take(self, action: Action) -> None:
+        self._execution.advance(action, as_is=True)
+
+    def begin(self, picks: ArgumentIndexes) -> Sequence[ArgumentIndexes]:
+        picker = _ArgumentPicker(picks)
+        self._execution.begin_script()
+        self._execution.check_invariants()
+        try:
+            for name in sorted(self._definitions.initializers):
+                self._call(name, picker)
+        except (UnsatisfiedAssumption, InvalidScript):
+            self.is_abandoned = True
+        return picker.others()
+
+    def rule_choices(self) -> Sequence[RuleChoice]:
+        machine = self._machine
+        return [
+            RuleChoice(name)
+            for name, rule in self._definitions.rules.items()
+            if name not in self._definitions.initializers
+            and all(self._bundles.get(s.name) for s in rule.arguments.values() if _is_bundle(s))
+            and all(condition(machine) for condition in rule.preconditions)
+        ]
+
+    def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
+        if RuleChoice(choice.rule) not in self.rule_choices():
+            return None
+        picker, before = _ArgumentPicker(choice.picks), self._snapshot()
+        try:
+            self._call(choice.rule, picker)
+            self.is_abandoned = _is_same_snapshot(before, self._snapshot())
+        except (UnsatisfiedAssumption, InvalidScript):
+            self.is_abandoned = True
+        return [RuleChoice(choice.rule, picks) for picks in picker.others()]
+
+    def waits_until(self) -> int:
+        return max(super().waits_until(), self._execution.own_invariants.last_deadline())
+
+    def finish(self, is_single: bool) -> None:
+        if is_single or self._checks_the_end():
+            with suppress(UnsatisfiedAssumption):  # longer timelines may satisfy it
+                end_run(self._execution)
+
+    def _checks_the_end(self) -> bool:
+        """Return whether the recovery phase tests anything of the user's."""
+        liveness = (each for each in self.run.checker.invariants if each.kind is Kind.EVENTUALLY)
+        has_own_checks = any(map(is_user_declared, liveness)) or self._definitions.has_teardown
+        return has_own_checks or self._machine.defect is not None
+
+    def _snapshot(self) -> list[Any]:
+        """Return what a rule can change: the run, the bundles and the user's attributes."""
+        built_in = self._execution.built_in_attributes
+        own = {k: v for k, v in vars(self._machine).items() if k not in built_in}
+        return [len(self.run.actions), copy_containers(self._bundles), copy_containers(own)]
+
+    def _call(self, name: str, picker: _ArgumentPicker) -> None:
+        arguments = {}
+        for argument, strategy in self._definitions.rules[name].arguments.items():
+            if _is_bundle(strategy):
+                arguments[argument] = picker.choose(self._bundles.get(strategy.name, [])[::-1])
+            else:
+                is_data = type(strategy) is type(st.data())
+                arguments[argument] = picker if is_data else picker.draw(strategy)
+        machine = self._machine
+        call_without_hypothesis(machine, *RuleInvocation.record(name, arguments), self._bundles)
+        is_initializer = name in self._definitions.initializers
+        if picker.is_sample(MAX_INITIALIZER_COMBINATIONS if is_initializer else MAX_CALLS_PER_RULE):
+            totals_of(type(machine), self._execution.setup).sampled.add(name)
+
+
+def _is_same_snapshot(before: Any, after: Any) -> bool:
+    """Return whether two snapshots are certainly equal. Other objects may have changed in place."""
+    if type(before) is not type(after):
+        return False
+    if type(before) is dict:
+        before, after = list(before.items()), list(after.items())
+    if type(before) in (list, tuple):
+        return len(before) == len(after) and all(map(_is_same_snapshot, before, after))
+    return type(before) in (int, str, bool, float, set, frozenset, NoneType) and before == after
+
+
+def _is_bundle(strategy: object) -> bool:
+    return isinstance(strategy, Bundle) and not getattr(strategy, "_transformations", ())

@@ -1,0 +1,55 @@
+"""The phases of a test that does not begin in ``runner.py``.
+
+``run_state_machine_as_test(Machine)``, HypoFuzz and a ``@given`` test give wavetank no control
+before or after Hypothesis. The same phases then run inside its test cases: the timelines in the
+first generated one, and shrinking in the one that fails. Plain code gets shrunk failures too.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from hypothesis import settings
+
+from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.phases.context import CaseSource
+from wavetank.stateful.phases.report import attach_counterexample
+from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.phases.timelines import TimelineOutcome, search_timelines
+from wavetank.stateful.support.overhead import exclude_from_deadline
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+def search_timelines_if_skipped(machine: ModelMachine[Any], key: bytes) -> None:
+    """Search in the test case that has this key, unless that has been done.
+
+    A test's first case may replay a stored failure, which needs no search. The first generated case
+    is known by its key of zero.
+    """
+    test = machine._wavetank_test
+    may_be_stored = test.source is CaseSource.STORED_FAILURES or (
+        any(key) and not test.timeline_plans
+    )
+    if test.timelines is None and key not in test.timeline_plans and not may_be_stored:
+        test.timelines = TimelineOutcome()  # a search that raises is not repeated
+        with exclude_from_deadline():
+            test.timelines = search_timelines(machine, settings())
+
+
+def shrink_and_report(
+    machine: ModelMachine[Any], found: MachineFailure, *, is_final: bool
+) -> MachineFailure:
+    """Return the shrunk failure, with its trace.
+
+    Hypothesis repeats a failing case to report it. Until that final run, it must see one error.
+    """
+    test, script = machine._wavetank_test, repr(found.script)
+    if test.last_shrunk is not None and test.last_shrunk[0] == script:
+        shrunk = test.last_shrunk[1]
+    else:
+        shrunk = shrink_failure(machine, found)
+        attach_counterexample(machine, shrunk)
+    test.last_shrunk = None if is_final else (script, shrunk)
+    return shrunk

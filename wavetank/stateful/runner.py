@@ -1,0 +1,62 @@
+"""The test of a machine, phase by phase. ``Machine.TestCase`` runs it.
+
+To add a phase, write a function in ``phases/`` and call it here. Whatever runs the user's code
+between Hypothesis's test cases goes through ``_run_phase``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+
+from hypothesis import settings
+
+from wavetank.stateful.phases.context import MachineTest, case_conditions, set_up_test
+from wavetank.stateful.phases.hypothesis_runs import replay_stored_failures, run_random_cases
+from wavetank.stateful.phases.report import attach_counterexample, error_to_report
+from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.phases.timelines import may_have_timelines, search_timelines_of_class
+from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None:
+    """Test a machine class. Raises its shrunk failure, ``BadInput`` or ``NothingTested``."""
+    # 1. Set up. If the block ends without a failure, it must have tested something.
+    with set_up_test(machine) as test:
+        # 2. Replay the failures of the example database, or that of @reproduce_failure.
+        error = replay_stored_failures(test, wanted)
+
+        if error is None and test.may_generate(wanted):
+            # 3. Play the timelines: each disturbance alone, and then in pairs.
+            if may_have_timelines(machine):
+                _run_phase(test, search_timelines_of_class, test, wanted)
+
+            # 4. Let Hypothesis make random runs. If a timeline has failed, it repeats that one
+            # instead, and so stores it like a failure of its own.
+            error = run_random_cases(test, wanted)
+
+        if error is None:
+            return
+
+        # 5. Shrink. There is one failure, unless Hypothesis has raised a group of them.
+        failures = test.failures_in(error)
+        for each in failures:
+            each.shrunk = _run_phase(test, shrink_failure, each.machine, each.found)
+
+        # 6. Report. The pytest plugin prints and saves the trace that the error carries.
+        for each in failures:
+            _run_phase(test, attach_counterexample, each.machine, each.shrunk)
+        raise error_to_report(error, failures)
+
+
+def _run_phase(test: MachineTest, phase: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    """Call a phase as if in a test case: the bug is injected, and ``note`` and ``assume`` work."""
+    with case_conditions(test.machine.defect):
+        return run_in_hypothesis_test(partial(phase, *args, **kwargs))

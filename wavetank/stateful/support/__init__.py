@@ -1,0 +1,1 @@
+"""Helpers for working with Hypothesis. They know nothing about machines."""

@@ -1,0 +1,43 @@
+"""Runs the user's code outside Hypothesis's search, but inside a Hypothesis test."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import strategies as st
+from hypothesis.control import currently_in_test_context
+
+from wavetank.stateful.support.overhead import skip_wavetank_constant_scan, without_statistics
+
+T = TypeVar("T")
+
+
+def run_in_hypothesis_test(work: Callable[[], T]) -> T:
+    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
+    if currently_in_test_context():
+        return work()
+    results: list[T] = []
+    errors: list[BaseException] = []
+
+    @settings(
+        max_examples=1,
+        database=None,
+        deadline=None,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(st.none())
+    def run_once(_: None) -> None:
+        try:
+            results.append(work())
+        except BaseException as error:  # Hypothesis would run it again
+            errors.append(error)
+
+    skip_wavetank_constant_scan()
+    with without_statistics():
+        run_once()
+    if errors:
+        raise errors[0]
+    return results[0]
