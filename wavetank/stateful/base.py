@@ -13,7 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from difflib import get_close_matches
 from functools import partial, wraps
-from operator import attrgetter
 from typing import Any, ClassVar, Generic, Self, TypeVar
 
 from hypothesis import strategies as st
@@ -72,13 +71,25 @@ _OPTION_NAMES = (
 
 
 class _ExecutionAttribute:
-    """Reads an attribute of a machine's execution. Unlike a property, the user can shadow it."""
+    """Reads an attribute of a machine's execution, unless the user has assigned its name."""
 
-    def __init__(self, name: str) -> None:
-        self._read = attrgetter(f"_wavetank.{name}")
+    def __init__(self, source: str) -> None:
+        self._source = source
 
-    def __get__(self, machine: object, owner: type) -> Any:
-        return self if machine is None else self._read(machine)
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, machine: ModelMachine[Any] | None, owner: type) -> Any:
+        if machine is None:
+            return self
+        own = vars(machine)
+        return own[self._name] if self._name in own else getattr(machine._wavetank, self._source)
+
+    def __set__(self, machine: object, value: Any) -> None:
+        vars(machine)[self._name] = value
+
+    def __delete__(self, machine: object) -> None:
+        del vars(machine)[self._name]
 
 
 class ModelMachine(RuleBasedStateMachine, Generic[W]):

@@ -126,7 +126,7 @@ def _start_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
 # Checks, rules and the end.
 
 
-def check_invariants(machine: ModelMachine[Any], *args: Any, **kwargs: Any) -> None:
+def check_invariants(machine: ModelMachine[Any], *_args: Any, **_kwargs: Any) -> None:
     """Check the user's invariants. Hypothesis calls this first, and after every rule."""
     execution = machine._wavetank
     if is_first := execution.first_action is None:
