@@ -56,6 +56,12 @@ METHODS = {
 }
 """The methods to document, for classes whose other methods are for the model's own use."""
 
+INTERNAL_METHODS = {
+    *("setup_state", "replay_trace", "replay_script", "shrink_trace", "shrink_script"),
+    *("own_names", "has_own_rules"),
+}
+"""The methods of ``ModelMachine`` that only Hypothesis and the harness call."""
+
 
 def markdown(docstring: str) -> str:
     """Convert a docstring's reStructuredText markup."""
@@ -131,6 +137,8 @@ def describe_class(name: str, cls: type[Any]) -> Iterator[str]:
         yield "Extends " + ", ".join(f"`{base.__name__}`" for base in bases) + "."
     body, lines = class_body(cls), []
     for member in METHODS.get(name, body):
+        if name == "ModelMachine" and member in INTERNAL_METHODS:
+            continue
         node, doc = body[member]
         if isinstance(node, ast.FunctionDef) and doc:
             text = markdown(doc) if cls.__module__.startswith(_DETAILED) else summary(doc)
