@@ -16,8 +16,8 @@ from hypothesis.stateful import (
 from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
-from wavetank.stateful.scripts import MachineScript
-from wavetank.stateful.strategy_values import choose_example
+from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.support.strategy_values import choose_example
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -227,7 +227,7 @@ def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
         max_disturbances = 0
 
         def teardown(self):
-            assert self.current_run.checker is self._setup.start.checker
+            assert self.current_run.checker is self._wavetank.setup.start.checker
 
     run_test(Shop)
 

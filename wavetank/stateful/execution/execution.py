@@ -1,0 +1,399 @@
+"""The execution of one machine instance: takes its steps, checks them and records its script.
+
+Every step of a test passes through :meth:`Execution.advance`, whether Hypothesis, a timeline, the
+shrinker or the user's rule has chosen it. A machine keeps its execution in ``_wavetank``, so that
+all other attribute names are left to the user.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from enum import Enum, IntEnum, auto
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from attrs import define, field
+from hypothesis.errors import InvalidDefinition
+from hypothesis.stateful import Bundle
+
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.invariant import InvariantViolation
+from wavetank.model.api.field_hints import add_field_hint
+from wavetank.model.interface import Action
+from wavetank.stateful.execution.scripts import (
+    EntryActionSpan,
+    MachineFailure,
+    RuleInvocation,
+    is_test_failure,
+)
+from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.own_invariants import UserInvariantChecker
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.options.setup import MachineSetup
+
+W = TypeVar("W")
+T = TypeVar("T")
+
+
+class RunMode(Enum):
+    """Who drives an instance."""
+
+    LIVE = auto()
+    """Hypothesis, or the user's plain code."""
+
+    REPLAY = auto()
+    """wavetank, from a script or a timeline."""
+
+
+class RunPhase(IntEnum):
+    """How far a run has got. Only ``IN_RULE`` is followed by an earlier phase."""
+
+    CONSTRUCTING = auto()
+    """``__init__`` has not returned, so the user's invariants may lack their attributes."""
+
+    BETWEEN_RULES = auto()
+    """Each action is an entry of the script, and is checked at once."""
+
+    IN_RULE = auto()
+    """A rule of the user's is running. The whole call is one entry of the script."""
+
+    RECOVERY = auto()
+    """The faults have stopped, and the system must converge."""
+
+    NOT_RECOVERED = auto()
+    """It did not converge: a liveness invariant is violated."""
+
+    TEARDOWN = auto()
+    """``teardown`` has been called on the converged system."""
+
+    CLEANUP = auto()
+    """``teardown`` has been called after a run that was cut short, only to release resources."""
+
+
+class CheckStatus(Enum):
+    """Whether the user's invariants have seen the present state. Built-in ones see every state."""
+
+    CHECKED = auto()
+
+    STALE = auto()
+    """The user's own attributes may have changed. They are checked when the rule returns."""
+
+    DUE = auto()
+    """An action was taken. They are checked before the next one."""
+
+    PAUSED = auto()
+    """Actions are not checked: in ``unchecked()``, in an invariant, and during the cleanup."""
+
+
+@define
+class KubectlCallStats:
+    """The ``kubectl`` calls of users' rules.
+
+    - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
+      number that had nothing to change.
+    - ``rejected``: how often each other one was rejected, by its message.
+    """
+
+    accepted: int = 0
+    unchanged: int = 0
+    rejected: Counter[str] = field(factory=Counter)
+
+    @property
+    def are_all_rejected(self) -> bool:
+        """Whether the API server rejected requests, and accepted none."""
+        return bool(self.rejected) and not self.accepted
+
+    def add(self, other: KubectlCallStats) -> None:
+        """Add another run's calls."""
+        self.accepted += other.accepted
+        self.unchanged += other.unchanged
+        self.rejected += other.rejected
+
+    def describe_rejections(self) -> str:
+        """Return the reason for failing a test all of whose requests were rejected."""
+        return (
+            f"the API server rejected all its requests\n  {next(iter(self.rejected))}\n"
+            "Correct the request, or wrap it in `with kubectl.expect_rejection():`."
+        )
+
+
+def build_violation_error(run: Run[Any]) -> InvariantViolation:
+    """Return the exception for the run's first finding, with the run attached as ``trace``."""
+    finding = run.findings[0]
+    return finding.invariant.violation(finding.evidence, run)
+
+
+class Execution(Generic[W]):
+    """One ``run`` of a ``machine``, which continues the start of its ``setup``.
+
+    - ``start``, ``fair_time``, ``spans``: its script so far, as in ``MachineFailure``.
+    - ``first_action``: the number of actions before the script, once that has begun.
+    - ``running``: the name of the user's rule or invariant that a failure would belong to.
+    - ``opening``: the actions to take before the first built-in rule.
+    - ``schedule``: the fair schedule, which only a Kubernetes machine has.
+    - ``built_in_attributes``: the machine's attributes that are not the user's.
+    """
+
+    def __init__(
+        self,
+        machine: ModelMachine[W],
+        setup: MachineSetup,
+        mode: RunMode,
+        start: Any,
+        fair_time: bool,
+    ) -> None:
+        self.machine, self.definitions = machine, definitions_of(type(machine))
+        self.setup, self.mode, self.start, self.fair_time = setup, mode, start, fair_time
+        self.phase, self._checks = RunPhase.CONSTRUCTING, CheckStatus.STALE
+        self.run: Run[W] = Run.resume(setup.start)
+        self.step_cache = setup.known
+        self.step_cache.make_room()
+        self.spans: list[EntryActionSpan] = []
+        self.first_action: int | None = None
+        self.running = ""
+        self.opening: tuple[Action, ...] = ()
+        self.own_invariants = UserInvariantChecker(
+            self.definitions.invariants, self.definitions.deadlines, self._model_time
+        )
+        self._uninitialized = set(self.definitions.initializers)
+        self._schedule = self._new_schedule()
+        self.built_in_attributes: set[str] = set()
+        self.expected_rejections: list[str] | None = None
+        # For the summary, and for the limit on waits.
+        self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
+        self.steps_before_recovery: int | None = None
+        self.random_waits = 0
+
+    # Simulated time.
+
+    def _new_schedule(self) -> FairSchedule | None:
+        if self.definitions.kind is not MachineKind.CLUSTER:
+            return None
+        is_real = control_plane_of(self.run.state).config.real_components
+        schedule_class = RealProgramSchedule if is_real else FairSchedule
+        schedule = schedule_class(self.run.model, lambda: self.run.state)
+        schedule.outages.durations = self.setup.fault_seconds
+        return schedule
+
+    @property
+    def schedule(self) -> FairSchedule:
+        assert self._schedule is not None
+        return self._schedule
+
+    def _model_time(self) -> int:
+        if self._schedule is None:
+            raise InvalidDefinition(
+                "@within_seconds needs KubeMachine, NetworkMachine or FullMachine"
+            )
+        return control_plane_of(self.run.state).clock
+
+    def steps_for(self, action: Action) -> Iterable[Action]:
+        """Return the steps to take for an action. With fair time, work comes before waiting."""
+        return self.schedule.fairly(action) if self.fair_time and self._schedule else (action,)
+
+    # Steps.
+
+    def end_construction(self) -> None:
+        """Check the user's invariants from now on."""
+        self.phase = max(self.phase, RunPhase.BETWEEN_RULES)
+
+    def begin_script(self) -> None:
+        """End the set-up. Its actions belong to every run, and are not part of the script."""
+        self.end_construction()
+        if self.first_action is None:
+            self.first_action = len(self.run.actions)
+
+    def advance(self, action: Action, *, as_is: bool = False) -> None:
+        """Take an enabled action as one entry of the script, or as a part of the present call.
+
+        ``as_is`` says that it needs no steps before it: it is fair, or the user asked for it.
+        """
+        start, is_entry = len(self.run.actions), not self.is_in_user_call
+        try:
+            for step in (action,) if as_is else self.steps_for(action):
+                self._take_checked_step(step)
+        finally:
+            if is_entry and self.first_action is not None:
+                self.spans.append(EntryActionSpan(action, start, len(self.run.actions)))
+
+    def advance_if_enabled(self, action: Action, *, as_is: bool = False) -> bool:
+        """Take an action if it is enabled. Return whether it was."""
+        is_enabled = why_not_enabled(self.run.model, self.run.state, action) is None
+        if is_enabled:
+            self.advance(action, as_is=as_is)
+        return is_enabled
+
+    def take_enabled(self, actions: Iterable[Action]) -> None:
+        """Take each of the actions that is enabled when its turn comes."""
+        for action in actions:
+            self.advance_if_enabled(action)
+
+    def take_fair_steps(self, steps: Iterable[Action]) -> None:
+        """Take the steps that the fair schedule yields."""
+        for action in steps:
+            self.advance(action, as_is=True)
+
+    def take_opening(self) -> bool:
+        """Take the opening's actions, once. Return whether the built-in rules may add others."""
+        opening, self.opening = self.opening, ()
+        self.take_enabled(opening)
+        return not getattr(self.start, "is_failing", False)
+
+    def _take_checked_step(self, action: Action) -> None:
+        """Take one step, and check all invariants.
+
+        Within a call, the user's are checked just before the next step or when the call returns, so
+        that the rule can first update the records that they compare with.
+        """
+        self.check_last_action()
+        row, before = self.run.model.rule_of(action), self.run.state
+        assert row is not None
+        self.step_cache.take(self.run, row, action)
+        if self._checks is not CheckStatus.PAUSED:
+            self._checks = CheckStatus.DUE
+        self.raise_findings()
+        self.note_step(before, action)
+        if not self.is_in_user_call:
+            self.check_last_action()
+
+    def note_step(self, before: W, action: Action) -> None:
+        """Inform the fair schedule of the step that was just taken from ``before``."""
+        if self._schedule is not None:
+            self._schedule.note(before, action, self.run.state)
+
+    def with_raised_limit(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
+        """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
+        return Run.resume(self.run, at=self.step_cache.derive(self.run, key, grant))
+
+    # The user's code.
+
+    @property
+    def is_in_user_call(self) -> bool:
+        """Whether a rule of the user's is running, or ``teardown`` has begun."""
+        return self.phase is RunPhase.IN_RULE or self.phase >= RunPhase.TEARDOWN
+
+    def call_rule(
+        self, call: RuleInvocation, function: Callable[..., T], arguments: dict[str, Any]
+    ) -> T:
+        """Run one of the user's rules as a single entry of the script."""
+        start, self.running, self.phase = len(self.run.actions), call.rule, RunPhase.IN_RULE
+        self._mark_stale()
+        try:
+            return function(self.machine, **arguments)
+        finally:
+            self.phase = RunPhase.BETWEEN_RULES
+            self._uninitialized.discard(call.rule)
+            self.spans.append(EntryActionSpan(call, start, len(self.run.actions)))
+
+    def tear_down(self) -> None:
+        """Run ``teardown`` at the end of a whole run."""
+        self.running, self.phase = "teardown", RunPhase.TEARDOWN
+        type(self.machine).teardown(self.machine)
+
+    def clean_up(self) -> None:
+        """Run ``teardown`` if the run was cut short. Its own failures then mean nothing."""
+        if self.phase >= RunPhase.TEARDOWN:
+            return
+        self.phase, self._checks = RunPhase.CLEANUP, CheckStatus.PAUSED
+        if self.definitions.has_teardown:  # its steps must not extend the run of a failure
+            ended, self.run = self.run, Run.resume(self.run)
+            self.run.set_outcome(ended.findings, ended.recovery)
+        try:
+            type(self.machine).teardown(self.machine)
+        except BaseException as error:
+            if not isinstance(error, Exception) and not is_test_failure(error):
+                raise
+
+    # Checks.
+
+    def raise_findings(self) -> None:
+        """Raise the violation of a built-in invariant, if there is one."""
+        if self.run.findings:
+            raise build_violation_error(self.run)
+
+    def check_invariants(self) -> None:
+        """Raise any violation. The user's invariants are not evaluated again without a change."""
+        self.raise_findings()
+        if self._checks is CheckStatus.CHECKED:
+            return
+        running, steps, status = self.running, len(self.run.actions), self._checks
+        self._checks = CheckStatus.PAUSED
+        try:
+            self.own_invariants.check(
+                self.machine, not self._uninitialized, partial(setattr, self, "running")
+            )
+        finally:
+            if status is not CheckStatus.PAUSED:
+                has_acted = len(self.run.actions) > steps
+                self._checks = CheckStatus.STALE if has_acted else CheckStatus.CHECKED
+        self.running = running
+
+    def check_external_steps(self) -> None:
+        """Check the invariants after steps that were added to the run without :meth:`advance`."""
+        self._mark_stale()
+        self.check_invariants()
+
+    def check_last_action(self) -> None:
+        """Check the user's invariants, if they have not seen the result of the last action."""
+        if self._checks is CheckStatus.DUE and self.phase is not RunPhase.CONSTRUCTING:
+            self.check_invariants()
+
+    def _mark_stale(self) -> None:
+        if self._checks is CheckStatus.CHECKED:
+            self._checks = CheckStatus.STALE
+
+    @contextmanager
+    def paused_checks(self) -> Iterator[None]:
+        """Do not check the user's invariants after the actions of the block."""
+        self.check_last_action()
+        status, self._checks = self._checks, CheckStatus.PAUSED
+        try:
+            yield
+        finally:
+            self._checks = status if status is CheckStatus.PAUSED else CheckStatus.STALE
+            self.own_invariants.false_since.clear()
+
+    def failure_from(self, error: BaseException) -> MachineFailure:
+        """Return the failure that an exception stands for. Call this before :meth:`clean_up`."""
+        is_built_in = isinstance(error, InvariantViolation) and bool(self.run.findings)
+        add_field_hint(error)
+        return MachineFailure(
+            type(self.machine),
+            self.run.findings[0].invariant.name if is_built_in else self.running,
+            error,
+            is_built_in,
+            self.run,
+            self.first_action or 0,
+            tuple(self.spans),
+            self.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN),
+            self.start,
+            fair_time=self.fair_time,
+        )
+
+
+def call_without_hypothesis(
+    machine: ModelMachine[Any],
+    call: RuleInvocation,
+    arguments: dict[str, Any],
+    bundles: dict[str, list[Any]],
+) -> None:
+    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
+    execution = machine._wavetank
+    rule = execution.definitions.rules[call.rule]
+    for name, source in rule.arguments.items():
+        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
+        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
+        if isinstance(source, Bundle) and consumes:
+            bundles[source.name].remove(call.arguments[name])
+    result = execution.call_rule(call, rule.function, arguments)
+    is_multiple = type(result).__name__ == "MultipleResults"
+    for target in rule.targets:
+        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
+    execution.check_invariants()

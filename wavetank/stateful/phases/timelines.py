@@ -1,0 +1,129 @@
+"""The timeline search of a machine: it plays each timeline on a new instance."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from attrs import frozen
+from hypothesis import settings
+from hypothesis.errors import InvalidDefinition, UnsatisfiedAssumption
+
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.errors import BadInput
+from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.search.timelines.search import (
+    TimelineSearch,
+)
+from wavetank.search.timelines.target import TimelineTarget
+from wavetank.stateful.execution.script_replay import (
+    new_machine_of_class,
+    new_replay_machine,
+)
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+    is_test_failure,
+)
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.setup import generates_clusters
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
+from wavetank.stateful.statistics import count_timeline, totals_of
+from wavetank.stateful.support.overhead import reset_hypothesis_targets
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+STEPS_PER_RULE = 70
+"""The search's step limit, for each rule that the test's settings allow in all its runs."""
+
+SHARE_WITHOUT_USER_CODE = 0.125
+"""The share of that limit for a machine that checks only the built-in invariants of the model."""
+
+
+@frozen
+class TimelineOutcome:
+    """How the search has ended. All fields are None if no timeline failed.
+
+    ``failing_timeline`` is the text of the one that ended in the ``failure``, or in ``bad_input``.
+    """
+
+    failing_timeline: str | None = None
+    failure: MachineFailure | None = None
+    bad_input: Exception | None = None
+
+
+def may_have_timelines(machine: Any) -> bool:
+    """Return whether the options of a class ask for timelines. Only an instance knows for sure."""
+    is_wanted = definitions_of(machine).kind is MachineKind.CLUSTER and machine.max_disturbances
+    with suppress(BadInput):  # the first instance reports it, with the class's file and line
+        return bool(is_wanted) and not generates_clusters(machine)
+    return False
+
+
+def has_timelines(machine: Any) -> bool:
+    """Return whether an instance has a fixed Kubernetes cluster, and timelines switched on."""
+    execution = machine._wavetank
+    is_cluster = execution.definitions.kind is MachineKind.CLUSTER
+    return is_cluster and bool(machine.max_disturbances) and execution.setup.generates is None
+
+
+def search_timelines_of_class(test: MachineTest, wanted: settings) -> None:
+    """Search the timelines of the runner's test, and leave the outcome in ``test.timelines``."""
+    with suppress(UnsatisfiedAssumption):  # from __init__; a test case will try again
+        first = new_machine_of_class(test.machine)
+        first._wavetank.clean_up()
+        if has_timelines(first):
+            test.timelines = search_timelines(first, wanted)
+
+
+def search_timelines(machine: Any, wanted: settings) -> TimelineOutcome:
+    """Play timelines on instances like ``machine``, until one fails or the step limit ends."""
+    setup, rules = machine._wavetank.setup, wanted.max_examples * wanted.stateful_step_count
+    share = 1.0 if _tests_own_code(machine) else SHARE_WITHOUT_USER_CODE
+    search = TimelineSearch(int(share * STEPS_PER_RULE * rules), machine.max_disturbances)
+    for play in search:
+        try:
+            failure = play_on_new_instance(machine, search.known, play, is_counted=True)
+        except (BadInput, InvalidDefinition) as error:
+            return TimelineOutcome(search.timeline.to_json(setup.start.model), bad_input=error)
+        if failure is not None:
+            return TimelineOutcome(search.timeline.to_json(setup.start.model), failure)
+    totals = totals_of(type(machine), setup)
+    totals.timelines = search.coverage()
+    totals.unplayed = [name for name, count in totals.calls.items() if not count]
+    return TimelineOutcome()
+
+
+def _tests_own_code(machine: ModelMachine[Any]) -> bool:
+    """Return whether the user has added a claim, a rule, a controller or a bug."""
+    execution = machine._wavetank
+    has_changes = machine.defect is not None or bool(registered_controllers())
+    return has_changes or execution.setup.claims is not None or bool(execution.definitions.rules)
+
+
+def play_on_new_instance(
+    original: ModelMachine[Any],
+    step_cache: StepCache,
+    play: Callable[[TimelineTarget], None],
+    is_counted: bool = False,
+) -> MachineFailure | None:
+    """Play one timeline on a new instance of the machine, and return its failure."""
+    script = MachineScript((), fair_time=original._wavetank.fair_time)
+    machine = new_replay_machine(original, script)
+    try:
+        with suppress(UnsatisfiedAssumption, InvalidScript):
+            play(MachineTimelineTarget(machine, step_cache))
+    except BaseException as error:
+        if not is_test_failure(error):
+            raise
+        return machine._wavetank.failure_from(error)
+    finally:
+        machine._wavetank.clean_up()
+        reset_hypothesis_targets()
+        if is_counted:
+            count_timeline(machine)
+    return None
