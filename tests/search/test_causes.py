@@ -97,7 +97,7 @@ def test_findings_of_a_model_merge_by_cause_and_not_by_message():
     assert len(group_by_cause([first, FindingGroup(shorter, cause=other)])) == 2
 
 
-def test_differences_of_final_states_are_told_apart_by_kind_and_field():
+def test_differences_of_final_states_are_distinguished_by_kind_and_field():
     def symptom(name, expected, found):
         (message,) = describe_final_differences([[name, expected]], [[name, found]])
         return symptom_of(message)
@@ -112,7 +112,7 @@ def test_differences_of_final_states_are_told_apart_by_kind_and_field():
     assert groups(found) == [0, 0, 1, 2, 3]
 
 
-def test_a_step_that_raises_is_told_apart_by_the_exception_and_not_by_its_text():
+def test_a_step_that_raises_is_distinguished_by_the_exception_and_not_by_its_text():
     def symptom(error):
         try:
             raise error

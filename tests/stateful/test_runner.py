@@ -169,17 +169,19 @@ def test_private_attributes_have_one_prefix():
 
 
 def test_users_may_assign_current_run_and_the_former_name_still_works(fragile):
+    former = "tank"
+
     class Mine(fragile):
         def __init__(self):
             super().__init__()
-            assert self.current_run is self.tank
+            assert self.current_run is getattr(self, former)
             self.current_run = self.known = self._setup = self._start = "mine"
-            self.tank = resumed = Run.resume(self.tank)
-            assert self.tank is resumed
+            setattr(self, former, resumed := Run.resume(getattr(self, former)))
+            assert getattr(self, former) is resumed
 
         @rule()
         def take(self):
             self.inject("crash_process", "scheduler")
-            assert self.current_run == "mine" and self.tank.state is self.state
+            assert self.current_run == "mine" and getattr(self, former).state is self.state
 
     failure_of(with_runner, Mine)

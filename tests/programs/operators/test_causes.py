@@ -65,7 +65,7 @@ def test_leaks_of_one_kind_have_one_cause(tmp_path, wording):
     assert kinds == ["ConfigMap", "Secret"]
 
 
-def test_rejected_requests_are_told_apart_by_resource_and_field(tmp_path, wording):
+def test_rejected_requests_are_distinguished_by_resource_and_field(tmp_path, wording):
     outcome = run_creation_scenario(hunt_for(tmp_path, REJECTED))
     causes = violation_causes(outcome, "operator_requests_eventually_succeed")
     assert sorted((each.symptom.kind, each.symptom.fields) for each in causes) == [
@@ -74,7 +74,7 @@ def test_rejected_requests_are_told_apart_by_resource_and_field(tmp_path, wordin
     ]
 
 
-def test_endless_writes_are_told_apart_by_the_type_and_location_of_the_exception(
+def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_exception(
     tmp_path, monkeypatch
 ):
     def causes(folder, statement):

@@ -1,6 +1,6 @@
 """Cuts the operator's process off from the network. It reaches only the API server and mocks.
 
-There are three layers. ``socket`` is replaced, so that clients get in-memory connections or
+There are three guards. ``socket`` is replaced, so that clients get in-memory connections or
 ordinary errors. An audit hook stops Python code that bypasses it, and child processes. On Linux, a
 seccomp filter also stops C extensions.
 """
