@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import Invariant, Kind, Level, guarantee_modu
 
 _KUBE_MODULE_PREFIX = "wavetank.invariants.kube."
 _DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller")
-_SET_CONTROLLERS = ("statefulset-controller", "daemonset-controller")
+_STATEFULSET_AND_DAEMONSET_CONTROLLERS = ("statefulset-controller", "daemonset-controller")
 _PROTECTION_CONTROLLERS = (
     "persistentvolumeclaim-protection-controller",
     "persistentvolume-protection-controller",
@@ -23,7 +23,7 @@ _COMPONENTS_BY_MODULE: Mapping[str, tuple[str, ...]] = {
     "apps.deployment": _DEPLOYMENT_CONTROLLERS,
     "apps.rollout": _DEPLOYMENT_CONTROLLERS,
     "apps.replica_set": ("replicaset-controller",),
-    "apps.revision": (*_DEPLOYMENT_CONTROLLERS, *_SET_CONTROLLERS),
+    "apps.revision": (*_DEPLOYMENT_CONTROLLERS, *_STATEFULSET_AND_DAEMONSET_CONTROLLERS),
     "apps.stateful_set": ("statefulset-controller",),
     "apps.pod_safety": ("statefulset-controller", "kubelet"),
     "autoscaling.": (
@@ -74,18 +74,19 @@ _ALL_CONTROLLERS_MODULE = "controllers.dependents"
 
 def applicable_invariants(invariants: Iterable[Invariant], config: object) -> tuple[Invariant, ...]:
     """Return the invariants that can be judged in runs of this configuration, of any model."""
-    cluster = getattr(config, "kube", config)
-    disabled = getattr(cluster, "disabled_controllers", ())
-    if getattr(cluster, "real_components", ()):
+    cluster_config = getattr(config, "kube", config)
+    disabled = getattr(cluster_config, "disabled_controllers", ())
+    if getattr(cluster_config, "real_components", ()):
         invariants = filter(can_check_real_components, invariants)
     return tuple(each for each in invariants if is_applicable_without(each, disabled))
 
 
 def can_check_real_components(invariant: Invariant) -> bool:
-    """Return whether the invariant can judge a real program, whose insides no run can see.
+    """Return whether the invariant can check a real binary, whose memory is not visible.
 
-    Those about the API server are left out, because it is always the model's.
+    Invariants about the API server are left out, because the API server is always the model's.
     """
+    # Reference invariants and coverage targets are written for the model's own components.
     if invariant.level is Level.REFERENCE or invariant.kind is Kind.SOMETIMES:
         return False
     if invariant.level is Level.ANOMALY and not invariant.is_public:
@@ -112,9 +113,9 @@ def is_applicable_without(invariant: Invariant, disabled: Collection[str]) -> bo
 def components_checked_by(invariant: Invariant) -> tuple[str, ...]:
     """Return the components that a built-in invariant is about, the main one first, if known."""
     module = guarantee_module_name(invariant.module)
-    found = (
+    matches = (
         names
         for prefix, names in _COMPONENTS_BY_MODULE.items()
         if module.startswith(_KUBE_MODULE_PREFIX + prefix)
     )
-    return tuple(name for names in found for name in names)
+    return tuple(name for names in matches for name in names)

@@ -77,7 +77,14 @@ _ALL_CHANGED_MASK = -1
 class Checker(Generic[W]):
     """The invariants of a model, indexed for incremental evaluation.
 
-    ``model`` is the model, and ``invariants`` are the invariants on its components.
+    A *view* is the part of the state that an invariant reads. In the methods, ``readings`` is the
+    checker's state.
+
+    - ``model``: the model whose runs are checked.
+    - ``invariants``: the invariants on its components.
+    - ``_turns``: selects the invariants and ghost variables that a step affects.
+    - ``_stopwatch``: times the invariants that have a deadline; None if there are none.
+    - ``_held``: for each ``eventually`` invariant, its status when it holds, built once for reuse.
     """
 
     model: Model[W]
@@ -91,13 +98,13 @@ class Checker(Generic[W]):
         return tuple([LivenessStatus(i, ()) for i in self.invariants if i.kind is Kind.EVENTUALLY])
 
     @_turns.default
-    def _by_what_they_read(self) -> Dispatcher:
+    def _build_dispatcher(self) -> Dispatcher:
         for invariant in self.invariants:
             reject_private_reads(invariant)
         return Dispatcher({part.name: part.of for part in self.model.components}, self.invariants)
 
     @_stopwatch.default
-    def _for_deadlines(self) -> DeadlineTracker | None:
+    def _build_deadline_tracker(self) -> DeadlineTracker | None:
         timed = tuple(inv for inv in self.invariants if inv.within_seconds is not None)
         if not timed:
             return None
@@ -117,14 +124,14 @@ class Checker(Generic[W]):
 
     def start(self, state: W) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Return the initial checker state and the violations in the initial state."""
-        parts = self._parts(state)
-        possible = (
+        parts = self._component_states(state)
+        reachable_targets = (
             inv
             for inv in self.of_kind(Kind.SOMETIMES)
             if inv.needs is None or inv.needs(parts[inv.component])
         )
-        by_name, monitors = self._turns.ghosts_by_name, self._turns.initial_monitors
-        ghosts = FrozenMap.in_order({g.name: g.start(parts[g.component]) for g in by_name})
+        sorted_ghosts, monitors = self._turns.ghosts_by_name, self._turns.initial_monitors
+        ghosts = FrozenMap.in_order({g.name: g.start(parts[g.component]) for g in sorted_ghosts})
         views = self._turns.sides(None, state).now
         evidence: EvidenceList = []
         for group in self._turns.asked(_ALL_CHANGED_MASK, self._turns.unmet(views)):
@@ -132,25 +139,25 @@ class Checker(Generic[W]):
                 evaluate_whole_view(inv, views[group.place], ghosts, evidence)
         if self._stopwatch is not None:
             monitors = self._stopwatch.start(monitors, ghosts, state, evidence)
-        readings = CheckerState(monitors, tuple(possible), ghosts)
+        readings = CheckerState(monitors, tuple(reachable_targets), ghosts)
         return self.reach(readings, state), group_findings(unexcused_evidence(evidence, ghosts))
 
     def applies_to(self, state: W) -> bool:
         """Return whether any invariant, other than a coverage target, applies to this state."""
         return any(
             inv.kind is not Kind.SOMETIMES
-            and (inv.needs is None or inv.needs(self._part(inv, state)))
+            and (inv.needs is None or inv.needs(self._component_state(inv, state)))
             for inv in self.invariants
         )
 
-    def _part(self, reader: Invariant, state: W) -> Any:
-        return self._turns.parts[reader.component](state)
+    def _component_state(self, invariant: Invariant, state: W) -> Any:
+        return self._turns.parts[invariant.component](state)
 
-    def _parts(self, state: W) -> dict[str, Any]:
-        return {name: of(state) for name, of in self._turns.parts.items()}
+    def _component_states(self, state: W) -> dict[str, Any]:
+        return {name: select(state) for name, select in self._turns.parts.items()}
 
     def _view(self, invariant: Invariant, state: W) -> Any:
-        part, select = self._part(invariant, state), invariant.reads or invariant.each
+        part, select = self._component_state(invariant, state), invariant.reads or invariant.each
         return part if select is None else select(part)
 
     def last_deadline(self, readings: CheckerState) -> int:
@@ -161,61 +168,72 @@ class Checker(Generic[W]):
         self, readings: CheckerState, before: W, action: Action, transition: Transition[W]
     ) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Check one step. Return the new checker state and the violations that the step caused."""
-        turns, observed = self._turns, transition.observed
-        sides = turns.sides(before, transition.state)
-        was, now, changed = sides.was, sides.now, sides.changed
-        unmet = moved = 0
-        for place in turns.unmet_places:  # turns.unmet(now), inlined
-            unmet |= now[place]
-        subscribers = turns.concerned_by(observed, unmet) if observed else _NO_SUBSCRIBERS
+        dispatcher, observed = self._turns, transition.observed
+        diff = dispatcher.sides(before, transition.state)
+        # `was` and `now` list the views before and after the step. `changed` has a bit for each
+        # view.
+        was, now, changed = diff.was, diff.now, diff.changed
+        # Two more bit masks: the `needs` predicates that are false, and the ghost variables that
+        # change.
+        unmet = changed_ghosts = 0
+        for view in dispatcher.unmet_places:  # turns.unmet(now), inlined
+            unmet |= now[view]
+        subscribers = dispatcher.concerned_by(observed, unmet) if observed else _NO_SUBSCRIBERS
         old_ghosts = ghosts = readings.ghosts
         ghost_history: list[NamedValues] = []
-        for folded in subscribers.ghosts:
-            seen = observed[len(ghost_history)]
+        # 1. Update the ghost variables that receive observations, one observation at a time.
+        for due_ghosts in subscribers.ghosts:
+            observation = observed[len(ghost_history)]
             ghost_history.append(ghosts)
-            for name, fold, place, bit in folded:
+            for name, fold, view, bit in due_ghosts:
                 previous = ghosts.get(name)  # faster than `[]` on a subclass of dict
-                if (value := fold(previous, was[place], seen, now[place])) is not previous:
+                if (value := fold(previous, was[view], observation, now[view])) is not previous:
                     ghosts = ghosts.set(name, value)
-                    moved |= bit
-        folded, due = turns.due(changed, unmet, type(action))
-        if folded:
-            for name, fold, place, bit in folded:
+                    changed_ghosts |= bit
+        # 2. Update the ghost variables that follow changes of the state.
+        due_ghosts, due = dispatcher.due(changed, unmet, type(action))
+        if due_ghosts:
+            for name, fold, view, bit in due_ghosts:
                 previous = ghosts.get(name)
-                if (value := fold(previous, was[place], None, now[place])) is not previous:
+                if (value := fold(previous, was[view], None, now[view])) is not previous:
                     ghosts = ghosts.set(name, value)
-                    moved |= bit
+                    changed_ghosts |= bit
         if ghosts is not old_ghosts:
-            turns.last_moved = old_ghosts, ghosts, moved
-            if moved:
-                due = turns.asked(changed | moved, unmet, type(action))
+            dispatcher.last_moved = old_ghosts, ghosts, changed_ghosts
+            if changed_ghosts:
+                due = dispatcher.asked(changed | changed_ghosts, unmet, type(action))
+        # 3. Evaluate the invariants whose view or ghost variables changed.
         evidence: EvidenceList = []
         if due:
-            evaluate_groups(due, sides, action, ghosts, evidence)
-        rows = [observed]
+            evaluate_groups(due, diff, action, ghosts, evidence)
+        # 4. Evaluate the transition invariants that receive observations, each with its selection
+        # of them.
+        selections = [observed]
         if subscribers.shown:
             for select in subscribers.shown:
-                rows.append(select(observed))
-        for inv, check, place, row, ghost, several in subscribers.seeing:
+                selections.append(select(observed))
+        for inv, check, view, index, ghost, ghost_names in subscribers.seeing:
             if ghost is not None:
-                messages = check(was[place], action, now[place], rows[row], ghosts.get(ghost))
-            elif not several:
-                messages = check(was[place], action, now[place], rows[row])
-            elif len(several) == 2:  # a call that unpacks its arguments is much slower
-                one, two = ghosts.get(several[0]), ghosts.get(several[1])
-                messages = check(was[place], action, now[place], rows[row], one, two)
+                messages = check(was[view], action, now[view], selections[index], ghosts.get(ghost))
+            elif not ghost_names:
+                messages = check(was[view], action, now[view], selections[index])
+            elif len(ghost_names) == 2:  # a call that unpacks its arguments is much slower
+                first, second = ghosts.get(ghost_names[0]), ghosts.get(ghost_names[1])
+                messages = check(was[view], action, now[view], selections[index], first, second)
             else:
-                values = map(ghosts.get, several)
-                messages = check(was[place], action, now[place], rows[row], *values)
-            for sentence in messages:
-                evidence.append((inv, sentence))
+                values = map(ghosts.get, ghost_names)
+                messages = check(was[view], action, now[view], selections[index], *values)
+            for message in messages:
+                evidence.append((inv, message))
+        # 5. Run the history monitors, and time the deadlines.
         monitors = readings.monitors
         if subscribers.histories:
+            # Filled in by run_monitors: the running monitor, and the new states of all monitors.
             progress: list[Any] = [None, None]
-            for sentence in run_monitors(
+            for message in run_monitors(
                 subscribers.histories, monitors, observed, ghost_history, progress
             ):
-                evidence.append((progress[0], sentence))
+                evidence.append((progress[0], message))
             monitors = progress[1]
         if self._stopwatch is not None:
             step = before, action, transition.state
@@ -231,31 +249,29 @@ class Checker(Generic[W]):
         before: W | None = None,
         had: NamedValues | None = None,
     ) -> CheckerState:
-        """Return the checker state with the coverage targets that hold in ``state`` marked reached.
+        """Return the checker state with the coverage targets that ``state`` satisfies marked.
 
         ``before`` is the previous state if it has already been checked for coverage, otherwise
         None. ``had`` holds the values of the ghost variables at that check.
         """
-        turns, unreached, ghosts = self._turns, readings.unreached, readings.ghosts
+        dispatcher, unreached, ghosts = self._turns, readings.unreached, readings.ghosts
         if not unreached:
             return readings
-        sides = turns.sides(before, state)
-        changed = sides.changed if ghosts is had else sides.changed | turns.moved(had, ghosts)
-        targets = turns.targets
+        diff = dispatcher.sides(before, state)
+        changed = diff.changed if ghosts is had else diff.changed | dispatcher.moved(had, ghosts)
+        targets = dispatcher.targets
         if targets.unreached is not unreached:
-            targets = turns.seek(unreached)
+            targets = dispatcher.seek(unreached)
         changed &= targets.mask
-        sought = targets.due(changed) if changed else ()
-        reached = find_reached_targets(sought, targets.members, sides, ghosts) if sought else ()
+        due = targets.due(changed) if changed else ()
+        reached = find_reached_targets(due, targets.members, diff, ghosts) if due else ()
         if not reached:
             return readings
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
 
     def bounds(self, state: W) -> dict[str, int]:
-        """Return each ``eventually`` invariant's bound, in rounds, for a recovery phase starting
-        here.
-        """
-        parts = self._parts(state)
+        """Return the rounds that each ``eventually`` invariant gets if recovery starts here."""
+        parts = self._component_states(state)
         return {i.name: i.rounds(parts[i.component]) for i in self.of_kind(Kind.EVENTUALLY)}
 
     def reached(
@@ -265,20 +281,20 @@ class Checker(Generic[W]):
 
         ``readings`` supplies the values for invariants that read ghost variables.
         """
-        statuses, parts = [], self._parts(state)
-        for held in self._held:
-            inv = held.invariant
+        statuses, parts = [], self._component_states(state)
+        for held_status in self._held:
+            inv = held_status.invariant
             if only is not None and inv.name not in only:
                 continue
             part = parts[inv.component]
             if inv.needs is not None and not inv.needs(part):
-                statuses.append(held)
+                statuses.append(held_status)
                 continue
             missing: list[str] = []
             ghost_values = ghost_arguments(inv, readings.ghosts) if readings and inv.ghosts else ()
             value = run_monitor_step(inv.check(part, *ghost_values), missing)
             if not missing and value is None:
-                statuses.append(held)
+                statuses.append(held_status)
                 continue
             if missing and readings is not None:
                 unmet = unexcused_evidence([(inv, each) for each in missing], readings.ghosts)

@@ -2,6 +2,10 @@
 
 This module evaluates nothing itself. The same few patterns of changes and observations recur, so
 the selection is cached, and an invariant costs nothing in steps that do not affect it.
+
+A *view* is the part of a component's state that an invariant reads. Views are numbered. A *reader*
+is an invariant or a ghost variable (a record of the run's past). Its ``needs`` predicate says
+whether it applies to a state at all.
 """
 
 from __future__ import annotations
@@ -87,10 +91,13 @@ class UnreachedTargets:
 
 
 class _ObservationTopic:
-    """Observations that no filter tells apart, except perhaps the ``predicates``.
+    """A class of observations that the readers' filters treat alike.
 
-    ``outcomes`` holds, for each result of the first predicate, the topic that leaves the others.
-    A topic without predicates has ``receivers``.
+    Topics form a decision tree over the readers' ``where`` predicates.
+
+    - ``predicates``: those still to be evaluated. A topic without any is a leaf.
+    - ``outcomes``: the child topics for a false and a true result of the first predicate.
+    - ``receivers``: for a leaf, the ghost variables and invariants that receive the observation.
     """
 
     __slots__ = ("outcomes", "predicates", "receivers")
@@ -107,9 +114,11 @@ class _ObservationTopic:
 
 
 @lru_cache(_CACHE_SIZE)
-def _tuple_getter(places: tuple[int, ...]) -> Projection:
+def _tuple_getter(indexes: tuple[int, ...]) -> Projection:
     """Return a function that selects the items at these indexes of a tuple, as a tuple."""
-    return itemgetter(*places) if len(places) > 1 else itemgetter(slice(places[0], places[0] + 1))
+    return (
+        itemgetter(*indexes) if len(indexes) > 1 else itemgetter(slice(indexes[0], indexes[0] + 1))
+    )
 
 
 def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
@@ -139,14 +148,18 @@ def _unmet_needs_mask(bits: Mapping[_Predicate, int]) -> Projection:
 
 
 class Dispatcher:
-    """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
+    """An index of invariants and ghost variables by the views that they read.
 
-    Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
-    the invariants to evaluate, and ``folded`` the ghost variables to update. ``due`` returns both.
-    ``targets`` is the last result of ``seek``.
+    ``parts`` maps each component's name to the function that extracts its state. Each view and each
+    ghost variable has a bit in the change mask. Each ``needs`` predicate has a bit in a second
+    mask, ``unmet``. Readers whose bit is set there are left out of every selection.
 
-    Each ``needs`` predicate has a bit in a second mask, ``unmet``, which the views at
-    ``unmet_places`` add up to. Readers whose bit is set there are left out of every selection.
+    - ``asked``: given the masks, returns the invariants to evaluate.
+    - ``folded``: given the masks, returns the ghost variables to update.
+    - ``due``: returns both.
+    - ``unmet_places``: the indexes of the views whose values add up to the mask ``unmet``.
+    - ``targets``: the last result of ``seek``.
+    - ``last_moved``: the last arguments and result of ``moved``.
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
@@ -156,8 +169,9 @@ class Dispatcher:
         stateful = (inv for inv in self.of_kind[Kind.HISTORY] if inv.start is not None)
         self.initial_monitors: NamedValues = FrozenMap({inv.name: inv.start for inv in stateful})
         self._invariants = invariants
-        self._places: dict[Any, int] = {}
-        self._needs: dict[Any, int] = {}
+        self._view_index: dict[Any, int] = {}
+        self._view_mask: dict[Any, int] = {}
+        # The index of each view, by component and projection. None stands for the whole component.
         views: dict[tuple[str, Projection | None], int] = {}
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
         self.parts = {each.component: parts[each.component] for each in readers}
@@ -165,73 +179,86 @@ class Dispatcher:
             reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
             reads, when = canonical_view(reads), canonical_view(reader.when)
             views.setdefault((reader.component, None), len(views))
-            place = self._places[reader] = views.setdefault((reader.component, reads), len(views))
+            view_index = self._view_index[reader] = views.setdefault(
+                (reader.component, reads), len(views)
+            )
             trigger = views.setdefault((reader.component, when or reads), len(views))
-            self._needs[reader] = 1 << place | 1 << trigger
-        self._gates: dict[Any, int] = dict.fromkeys(readers, 0)
-        gates = self._number_gates(readers)
-        self.unmet_places = tuple([views.setdefault(each, len(views)) for each in gates])
-        unread = set(views.values()) - {*self._places.values(), *self.unmet_places}
-        self._nothing = [None] * len(views)
+            # A reader is due only if both its view and its `when` view have changed.
+            self._view_mask[reader] = 1 << view_index | 1 << trigger
+        self._needs_bit: dict[Any, int] = dict.fromkeys(readers, 0)
+        needs_views = self._assign_needs_bits(readers)
+        self.unmet_places = tuple([views.setdefault(each, len(views)) for each in needs_views])
+        # No reader receives these views. They serve only to detect changes.
+        unread = set(views.values()) - {*self._view_index.values(), *self.unmet_places}
+        self._empty_views = [None] * len(views)
         self._branches = tuple(
             ComponentViews(
                 parts[name],
-                place,
-                tuple((at, view) for (of, view), at in views.items() if of == name and view),
+                view_index,
+                tuple(
+                    (index, view)
+                    for (owner, view), index in views.items()
+                    if owner == name and view
+                ),
                 unread,
             )
-            for (name, whole), place in views.items()
-            if whole is None
+            for (name, projection), view_index in views.items()
+            if projection is None
         )
-        self._last = StepDiff(self._branches, None, self._nothing, None)
+        self._last = StepDiff(self._branches, None, self._empty_views, None)
         state_checks = [i for i in invariants if i.kind in (Kind.ALWAYS, Kind.SOMETIMES)]
-        self._bits = {
-            g.name: 1 << at for at, g in enumerate(_collect_ghosts(state_checks), len(views))
+        # The bits of the ghost variables follow those of the views.
+        self._ghost_bits = {
+            g.name: 1 << index for index, g in enumerate(_collect_ghosts(state_checks), len(views))
         }
         self.last_moved: tuple[NamedValues | None, NamedValues | None, int] = None, None, 0
-        self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
+        self._ghost_mask = {
+            i: sum({self._ghost_bits[g.name] for g in i.ghosts}) for i in state_checks
+        }
         self._indexed_ghosts = {
-            g: (g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in self.ghosts
+            g: (g.name, g.fold, self._view_index[g], self._ghost_bits.get(g.name, 0))
+            for g in self.ghosts
         }
         self._group = lru_cache(_CACHE_SIZE)(InvariantGroup.of)
         self._stepwise_ghosts = [g for g in self.ghosts if not g.sees]
         self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
         self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
         self._topics: dict[Hashable, _ObservationTopic] = {}
-        self._concerned: dict[tuple[Any, ...], Subscribers] = {}
-        self.asked = self._by_change(
+        self._subscriber_cache: dict[tuple[Any, ...], Subscribers] = {}
+        self.asked = self._make_selector(
             inv
             for inv in invariants
             if inv.kind is Kind.ALWAYS or (inv.kind is Kind.TRANSITION and inv.sees is None)
         )
         self._targets_of = lru_cache(_MAX_CACHED_TARGET_SETS)(self._index_targets)
         self.targets = self._targets_of(())
-        self.folded = lru_cache(_CACHE_SIZE)(self._folded)
+        self.folded = lru_cache(_CACHE_SIZE)(self._due_ghosts)
         self.due: Callable[[int, int, type], _DueChecks] = lru_cache(_CACHE_SIZE)(self._due)
-        self._of_type: Callable[[type], _ObservationReaders] = lru_cache(_CACHE_SIZE)(
+        self._readers_by_type: Callable[[type], _ObservationReaders] = lru_cache(_CACHE_SIZE)(
             self._readers_of
         )
 
-    def _number_gates(
+    def _assign_needs_bits(
         self, readers: Iterable[Invariant | Ghost[Any]]
     ) -> list[tuple[str, Projection]]:
         """Give each ``needs`` predicate a bit, and return the components' views of those bits.
 
         Predicates share a view if they read the same fields, so none makes the others run again.
         """
-        gates: dict[tuple[str, frozenset[str]], dict[_Predicate, int]] = {}
+        bits_by_fields: dict[tuple[str, frozenset[str]], dict[_Predicate, int]] = {}
         for reader in readers:
             is_stepwise = isinstance(reader, Ghost) or reader.kind not in _KINDS_WITH_DIRECT_NEEDS
             if reader.needs is not None and is_stepwise:
-                bit = 1 << sum(map(len, gates.values()))
+                # The next unused bit.
+                bit = 1 << sum(map(len, bits_by_fields.values()))
                 fields = frozenset(fields_read(reader.needs))
-                bits = gates.setdefault((reader.component, fields), {})
-                self._gates[reader] = bits.setdefault(reader.needs, bit)
-        return [(part, _unmet_needs_mask(bits)) for (part, _), bits in gates.items()]
+                bits = bits_by_fields.setdefault((reader.component, fields), {})
+                self._needs_bit[reader] = bits.setdefault(reader.needs, bit)
+        return [(part, _unmet_needs_mask(bits)) for (part, _), bits in bits_by_fields.items()]
 
     def unmet(self, views: list[Any]) -> int:
         """Return the mask of the ``needs`` predicates that are false in a state."""
-        return sum([views[place] for place in self.unmet_places])
+        return sum([views[view_index] for view_index in self.unmet_places])
 
     def sides(self, before: Any, after: Any) -> StepDiff:
         """Return the views before and after a step, reusing those of the previous call."""
@@ -243,7 +270,7 @@ class Dispatcher:
         elif last.after is before:
             was = last.now
         else:
-            was = StepDiff(self._branches, None, self._nothing, before).now
+            was = StepDiff(self._branches, None, self._empty_views, before).now
         self._last = last = StepDiff(self._branches, before, was, after)
         return last
 
@@ -260,10 +287,10 @@ class Dispatcher:
 
     def _index_targets(self, unreached: tuple[Invariant, ...]) -> UnreachedTargets:
         members, mask = frozenset(unreached), 0
-        sought = [inv for inv in self.of_kind[Kind.SOMETIMES] if inv in members]
-        for inv in sought:
-            mask |= self._needs[inv] | self._woken_by[inv]
-        return UnreachedTargets(unreached, members, mask, self._by_change(sought))
+        targets = [inv for inv in self.of_kind[Kind.SOMETIMES] if inv in members]
+        for inv in targets:
+            mask |= self._view_mask[inv] | self._ghost_mask[inv]
+        return UnreachedTargets(unreached, members, mask, self._make_selector(targets))
 
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
         """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
@@ -271,127 +298,156 @@ class Dispatcher:
         if last_had is had and last_ghosts is ghosts:
             return bits
         bits, changed = 0, None if had is None else ghosts.keys_changed(had)
-        for name in self._bits if changed is None else changed:
-            bit = self._bits.get(name)
+        for name in self._ghost_bits if changed is None else changed:
+            bit = self._ghost_bits.get(name)
             if bit and (had is None or had[name] is not ghosts[name]):
                 bits |= bit
         self.last_moved = had, ghosts, bits
         return bits
 
-    def _by_change(
+    def _make_selector(
         self, invariants: Iterable[Invariant]
     ) -> Callable[..., tuple[InvariantGroup, ...]]:
+        """Return a cached function that selects those of these invariants that are due.
+
+        An invariant is due if all its views have changed, or any of its ghost variables.
+        """
         groups: dict[int, list[tuple[Invariant, int, int]]] = {}
         for inv in invariants:
-            row = inv, self._needs[inv], self._woken_by.get(inv, 0)
-            groups.setdefault(self._places[inv], []).append(row)
+            entry = inv, self._view_mask[inv], self._ghost_mask.get(inv, 0)
+            groups.setdefault(self._view_index[inv], []).append(entry)
 
         @lru_cache(_CACHE_SIZE)
-        def turns(
+        def select(
             changed: int, unmet: int = 0, action: type = object
         ) -> tuple[InvariantGroup, ...]:
-            found = []
-            for place, group in groups.items():
-                due = [inv for inv, needs, by in group if changed & needs == needs or changed & by]
+            selected = []
+            for view_index, group in groups.items():
+                due = [
+                    inv
+                    for inv, views, ghosts in group
+                    if changed & views == views or changed & ghosts
+                ]
                 due = due and [inv for inv in due if self._applies(inv, unmet, action)]
                 if due:
-                    found.append(self._group(place, tuple(due)))
-            return tuple(found)
+                    selected.append(self._group(view_index, tuple(due)))
+            return tuple(selected)
 
-        return turns
+        return select
 
     def _applies(self, inv: Invariant, unmet: int, action: type) -> bool:
-        return not self._gates[inv] & unmet and (not inv.actions or issubclass(action, inv.actions))
+        return not self._needs_bit[inv] & unmet and (
+            not inv.actions or issubclass(action, inv.actions)
+        )
 
-    def _folded(self, changed: int, unmet: int = 0) -> IndexedGhosts:
-        due = (g for g in self._stepwise_ghosts if not self._needs[g] & ~changed)
+    def _due_ghosts(self, changed: int, unmet: int = 0) -> IndexedGhosts:
+        due = (g for g in self._stepwise_ghosts if not self._view_mask[g] & ~changed)
         return self._indexed(due, unmet)
 
     def _due(self, changed: int, unmet: int, action: type) -> _DueChecks:
-        return self._folded(changed, unmet), self.asked(changed, unmet, action)
+        return self._due_ghosts(changed, unmet), self.asked(changed, unmet, action)
 
     def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:
-        return tuple([self._indexed_ghosts[g] for g in ghosts if not self._gates[g] & unmet])
+        return tuple([self._indexed_ghosts[g] for g in ghosts if not self._needs_bit[g] & unmet])
 
     def concerned_by(self, observed: tuple[Observation, ...], unmet: int = 0) -> Subscribers:
         """Return the subscribers to these observations, cached by their topics."""
         topics: tuple[Any, ...] = (unmet,)
-        for seen in observed:
-            topic_of = self._topic_getters.get(type(seen)) or self._add_topic_getter(type(seen))
-            topic = self._topics.get(topic_of(seen)) or self._add_topic(seen, topic_of(seen))
+        for observation in observed:
+            topic_of = self._topic_getters.get(type(observation)) or self._add_topic_getter(
+                type(observation)
+            )
+            topic = self._topics.get(topic_of(observation)) or self._add_topic(
+                observation, topic_of(observation)
+            )
             while topic.predicates:
-                outcome = 1 if topic.predicates[0](seen) else 0
+                outcome = 1 if topic.predicates[0](observation) else 0
                 topic = topic.outcomes[outcome] or topic.narrowed(outcome)
             topics += (topic,)
-        found = self._concerned.get(topics)
+        found = self._subscriber_cache.get(topics)
         if found is None:
-            if len(self._concerned) >= _CACHE_SIZE:
-                self._concerned.clear()
+            if len(self._subscriber_cache) >= _CACHE_SIZE:
+                self._subscriber_cache.clear()
                 if len(self._topics) >= _CACHE_SIZE // 2:
                     self._topics.clear()
             receivers = list(map(self._receivers_of, observed, topics[1:]))
-            found = self._concerned[topics] = self._subscribers(receivers, unmet)
+            found = self._subscriber_cache[topics] = self._subscribers(receivers, unmet)
         return found
 
-    def _filtered(self, seen: type) -> list[HasFilters]:
-        ghosts, invariants = self._of_type(seen)
+    def _readers_with_filters(self, observation_type: type) -> list[HasFilters]:
+        ghosts, invariants = self._readers_by_type(observation_type)
         return [*ghosts, *(inv for _, inv in invariants)]
 
-    def _add_topic_getter(self, seen: type) -> Callable[[Any], Hashable]:
-        getter = self._topic_getters[seen] = topic_getter(seen, self._filtered(seen))
+    def _add_topic_getter(self, observation_type: type) -> Callable[[Any], Hashable]:
+        getter = self._topic_getters[observation_type] = topic_getter(
+            observation_type, self._readers_with_filters(observation_type)
+        )
         return getter
 
-    def _add_topic(self, seen: Observation, key: Hashable) -> _ObservationTopic:
+    def _add_topic(self, observation: Observation, key: Hashable) -> _ObservationTopic:
         topic = self._topics[key] = _ObservationTopic(
-            where_predicates_for(seen, self._filtered(type(seen)))
+            where_predicates_for(observation, self._readers_with_filters(type(observation)))
         )
         return topic
 
     def _subscribers(self, receivers: list[_ObservationReceivers], unmet: int) -> Subscribers:
+        """Turn the receivers of each observation into the observations of each receiver."""
+        # The positions of the observations that each invariant receives, by the invariant's index.
         received: dict[int, tuple[int, ...]] = {}
-        for at, (_, numbers) in enumerate(receivers):
+        for position, (_, numbers) in enumerate(receivers):
             for number in numbers:
-                received[number] = (*received[number], at) if number in received else (at,)
-        rows = {tuple(range(len(receivers))): 0}
-        seeing, histories = [], []
+                received[number] = (
+                    (*received[number], position) if number in received else (position,)
+                )
+        # Numbers the distinct selections of observations. Number 0 selects all of them.
+        selections = {tuple(range(len(receivers))): 0}
+        transitions, histories = [], []
         for number in sorted(received):
-            inv, places = self._invariants[number], received[number]
-            if self._gates[inv] & unmet:
+            inv, positions = self._invariants[number], received[number]
+            if self._needs_bit[inv] & unmet:
                 continue
             if inv.kind is Kind.HISTORY:
-                histories.append(self._delivery(inv, places))
+                histories.append(self._delivery(inv, positions))
             else:
-                seeing.append(self._delivery(inv, rows.setdefault(places, len(rows))))
+                transitions.append(
+                    self._delivery(inv, selections.setdefault(positions, len(selections)))
+                )
         return Subscribers(
             tuple([self._indexed(ghosts, unmet) for ghosts, _ in receivers]),
-            tuple(map(_tuple_getter, list(rows)[1:])),
-            tuple(seeing),
+            tuple(map(_tuple_getter, list(selections)[1:])),
+            tuple(transitions),
             tuple(histories),
         )
 
     def _make_delivery(self, inv: Invariant, observations: int | tuple[int, ...]) -> Any:
         """Return an invariant's entry in ``Subscribers``. It is cached, so that they share it."""
         names = tuple([ghost.name for ghost in inv.ghosts])
-        reading = names[0] if len(names) == 1 else None, names if len(names) > 1 else ()
+        ghost_fields = names[0] if len(names) == 1 else None, names if len(names) > 1 else ()
         if inv.kind is Kind.HISTORY:
-            return inv, inv.name, inv.start, inv.check, *reading, observations
-        return inv, inv.check, self._places[inv], observations, *reading
+            return inv, inv.name, inv.start, inv.check, *ghost_fields, observations
+        return inv, inv.check, self._view_index[inv], observations, *ghost_fields
 
-    def _receivers_of(self, seen: Observation, topic: _ObservationTopic) -> _ObservationReceivers:
-        """Return the ghost variables and the indexes of the invariants that receive ``seen``."""
+    def _receivers_of(
+        self, observation: Observation, topic: _ObservationTopic
+    ) -> _ObservationReceivers:
+        """Return the ghost variables and the indexes of the invariants that receive this."""
         found = topic.receivers
         if found is None:
-            ghosts, invariants = self._of_type(type(seen))
+            ghosts, invariants = self._readers_by_type(type(observation))
             found = topic.receivers = (
-                [g for g in ghosts if passes_filters(seen, g)],
-                [number for number, inv in invariants if passes_filters(seen, inv)],
+                [g for g in ghosts if passes_filters(observation, g)],
+                [number for number, inv in invariants if passes_filters(observation, inv)],
             )
         return found
 
-    def _readers_of(self, seen: type) -> _ObservationReaders:
+    def _readers_of(self, observation_type: type) -> _ObservationReaders:
         """Return the ghost variables and the numbered invariants for a type of observation."""
-        return [g for g in self.ghosts if issubclass(seen, g.sees)], [
+        return [g for g in self.ghosts if issubclass(observation_type, g.sees)], [
             (number, inv)
             for number, inv in enumerate(self._invariants)
-            if (inv.kind is Kind.HISTORY if inv.sees is None else issubclass(seen, inv.sees))
+            if (
+                inv.kind is Kind.HISTORY
+                if inv.sees is None
+                else issubclass(observation_type, inv.sees)
+            )
         ]

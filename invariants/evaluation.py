@@ -2,7 +2,11 @@
 
 The caller says what has changed, so this module is independent of any model. ``dispatch.py``
 selects the invariants to evaluate. Most evaluations yield nothing, so all evidence goes into one
-flat list, which is grouped into findings only if it is not empty.
+flat list, which is grouped into findings only if it is not empty. The parameter ``said`` is that
+list throughout.
+
+A *view* is the part of the state that an invariant reads. A *trigger* is a ghost variable that
+records a known cause of violations; it *excuses* the violations with that cause.
 """
 
 from __future__ import annotations
@@ -32,6 +36,8 @@ class Finding:
 
 
 NamedValues = FrozenMap[str, Hashable]
+"""The values of ghost variables, or the states of monitors, by name."""
+
 
 EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
@@ -59,10 +65,15 @@ def unexcused_evidence(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
 def group_findings(said: EvidenceList) -> tuple[Finding, ...]:
     """Group evidence messages into one finding per invariant. Excused anomalies come last."""
     findings = (
-        Finding(invariant, tuple([sentence for _, sentence in sentences]))
-        for invariant, sentences in groupby(said, itemgetter(0))
+        Finding(invariant, tuple([message for _, message in pairs]))
+        for invariant, pairs in groupby(said, itemgetter(0))
     )
-    return tuple(sorted(findings, key=lambda e: bool(e.invariant.anomaly and e.invariant.unless)))
+    return tuple(
+        sorted(
+            findings,
+            key=lambda finding: bool(finding.invariant.anomaly and finding.invariant.unless),
+        )
+    )
 
 
 @frozen
@@ -83,10 +94,11 @@ class InvariantGroup:
     @classmethod
     def of(cls, place: int, group: Iterable[Invariant]) -> InvariantGroup:
         """Build the group for the view at index ``place``."""
-        rows: tuple[list[Invariant], ...] = [], [], [], []
+        buckets: tuple[list[Invariant], ...] = [], [], [], []
         for inv in group:
-            rows[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
-        return cls(place, *map(tuple, rows))
+            # The index follows the order of the fields: whole, each, transitions, each_transition.
+            buckets[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
+        return cls(place, *map(tuple, buckets))
 
 
 def find_reached_targets(
@@ -95,20 +107,23 @@ def find_reached_targets(
     sides: StepDiff,
     ghosts: NamedValues,
 ) -> list[Invariant]:
-    """Return the coverage targets in ``sought`` that a step has reached."""
+    """Return the coverage targets in ``sought`` that a step has reached.
+
+    ``turns`` are the groups that are due, and ``sides`` has the views before and after the step.
+    """
     reached = []
     for group in turns:
-        now = sides.now[group.place]
+        view = sides.now[group.place]
         for inv in group.whole:
             if inv in sought and (
-                inv.check(now, *ghost_arguments(inv, ghosts)) if inv.ghosts else inv.check(now)
+                inv.check(view, *ghost_arguments(inv, ghosts)) if inv.ghosts else inv.check(view)
             ):
                 reached.append(inv)
         for inv in group.each:
             if inv not in sought:
                 continue
             if inv.ghosts:
-                if _is_reached_by_any_entry(inv, now, ghosts):
+                if _is_reached_by_any_entry(inv, view, ghosts):
                     reached.append(inv)
                 continue
             for key, _, value in sides.moved(group.place):
@@ -118,25 +133,32 @@ def find_reached_targets(
     return reached
 
 
-def _is_reached_by_any_entry(inv: Invariant, now: Mapping[Any, Any], ghosts: NamedValues) -> bool:
+def _is_reached_by_any_entry(inv: Invariant, view: Mapping[Any, Any], ghosts: NamedValues) -> bool:
     ghost_values = ghost_arguments(inv, ghosts)
-    return any(inv.check(key, value, *ghost_values) for key, value in now.items())
+    return any(inv.check(key, value, *ghost_values) for key, value in view.items())
 
 
 def ghost_arguments(invariant: Invariant, ghosts: NamedValues) -> tuple[Hashable, ...]:
     """Return the values of the ghost variables that an invariant reads, in declaration order."""
-    read = invariant.ghosts
-    return (ghosts[read[0].name],) if len(read) == 1 else tuple([ghosts[g.name] for g in read])
+    declared = invariant.ghosts
+    return (
+        (ghosts[declared[0].name],)
+        if len(declared) == 1
+        else tuple([ghosts[g.name] for g in declared])
+    )
 
 
 def evaluate_whole_view(inv: Invariant, now: Any, ghosts: NamedValues, said: EvidenceList) -> None:
-    """Evaluate an ``always`` invariant on its whole view, including unchanged map values."""
+    """Evaluate an ``always`` invariant on its whole view, including unchanged map values.
+
+    ``now`` is the view. The evidence is appended to ``said``.
+    """
     ghost_values = ghost_arguments(inv, ghosts)
     if inv.each is None:
-        said.extend([(inv, sentence) for sentence in inv.check(now, *ghost_values)])
+        said.extend([(inv, message) for message in inv.check(now, *ghost_values)])
     else:
         for key, value in now.items():
-            said.extend([(inv, sentence) for sentence in inv.check(key, value, *ghost_values)])
+            said.extend([(inv, message) for message in inv.check(key, value, *ghost_values)])
 
 
 def evaluate_groups(
@@ -146,45 +168,48 @@ def evaluate_groups(
     ghosts: NamedValues,
     said: EvidenceList,
 ) -> None:
-    """Evaluate the invariants that are due after a step, and append their evidence to ``said``."""
+    """Evaluate the invariants that are due after a step, and append evidence to ``said``.
+
+    ``turns`` are the groups that are due, and ``sides`` has the views before and after the step.
+    """
     for group in turns:
-        place = group.place
-        after = sides.now[place]
-        moved = sides.moved(place) if group.each or group.each_transition else ()
+        view_index = group.place
+        after = sides.now[view_index]
+        changed_entries = sides.moved(view_index) if group.each or group.each_transition else ()
         if group.whole:  # most of these are empty, and a test is cheaper than a loop
             for inv in group.whole:
                 if inv.ghosts:
                     messages = inv.check(after, *ghost_arguments(inv, ghosts))
                 else:
                     messages = inv.check(after)
-                for sentence in messages:
-                    said.append((inv, sentence))
+                for message in messages:
+                    said.append((inv, message))
         if group.each:
             for inv in group.each:
                 if inv.ghosts:
                     evaluate_whole_view(inv, after, ghosts, said)
                     continue
-                for key, _, new in moved:
-                    for sentence in () if new is None else inv.check(key, new):
-                        said.append((inv, sentence))
+                for key, _, new in changed_entries:
+                    for message in () if new is None else inv.check(key, new):
+                        said.append((inv, message))
         if group.transitions:
-            before = sides.was[place]
+            before = sides.was[view_index]
             for inv in group.transitions:
                 if inv.ghosts:
                     messages = inv.check(before, action, after, *ghost_arguments(inv, ghosts))
                 else:
                     messages = inv.check(before, action, after)
-                for sentence in messages:
-                    said.append((inv, sentence))
+                for message in messages:
+                    said.append((inv, message))
         if group.each_transition:
             for inv in group.each_transition:
-                for key, old, new in moved:
+                for key, old, new in changed_entries:
                     if inv.ghosts:
                         messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
                     else:
                         messages = inv.check(key, old, action, new)
-                    for sentence in messages:
-                        said.append((inv, sentence))
+                    for message in messages:
+                        said.append((inv, message))
 
 
 def run_monitors(
@@ -200,17 +225,19 @@ def run_monitors(
     running monitor and the new states of all. A state of None is omitted if it is the initial one:
     most monitors are stateless, and a small map is cheaper to update.
     """
-    for inv, name, start, check, ghost, several, places in deliveries:
+    for inv, name, start, check, ghost, ghost_names, positions in deliveries:
         progress[0] = inv
         previous = state = monitors.get(name, start)
-        for place in places:
+        for position in positions:
             if ghost is not None:
-                state = yield from check(state, observed[place], ghost_history[place].get(ghost))
-            elif several:  # a call that unpacks its arguments is much slower
-                values = map(ghost_history[place].get, several)
-                state = yield from check(state, observed[place], *values)
+                state = yield from check(
+                    state, observed[position], ghost_history[position].get(ghost)
+                )
+            elif ghost_names:  # a call that unpacks its arguments is much slower
+                values = map(ghost_history[position].get, ghost_names)
+                state = yield from check(state, observed[position], *values)
             else:
-                state = yield from check(state, observed[place])
+                state = yield from check(state, observed[position])
         if state is not previous:
             is_omitted = state is None and start is None
             monitors = monitors.discard(name) if is_omitted else monitors.set(name, state)

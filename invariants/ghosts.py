@@ -36,7 +36,7 @@ class Ghost(Generic[V]):
     """The declaration of a ghost variable.
 
     - ``name``: the name of its function, unique among the ghost variables of one checker.
-    - ``component``: the component of the state that it tracks (see ``model.interface.Component``).
+    - ``component``: the name of the component of the state that it tracks, such as ``"kube"``.
     - ``doc``: a description of its value.
     - ``start``: ``start(part)`` returns its value in the initial state.
     - ``fold``: ``fold(value, before, seen, after)`` returns its value after the observation
@@ -88,7 +88,7 @@ def ghost(
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:
         name, doc = function.__name__, describe_function(function)
-        exact = build_exact_filter(function, sees, by, of, only)
-        return Ghost(name, component, doc, start, function, sees, when, by, of, exact, needs)
+        exact_filter = build_exact_filter(function, sees, by, of, only)
+        return Ghost(name, component, doc, start, function, sees, when, by, of, exact_filter, needs)
 
     return declare

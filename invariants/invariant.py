@@ -189,8 +189,8 @@ class Invariant:
 
     @violation.default
     def _own_exception_class(self) -> type[InvariantViolation]:
-        words = "".join(word.capitalize() for word in self.name.split("_"))
-        return type(words, (InvariantViolation,), {"name": self.name, "__doc__": self.doc})
+        class_name = "".join(word.capitalize() for word in self.name.split("_"))
+        return type(class_name, (InvariantViolation,), {"name": self.name, "__doc__": self.doc})
 
     @property
     def module(self) -> str:
@@ -273,6 +273,7 @@ class Invariant:
 
 @cache
 def _without_excusing_trigger(invariant: Invariant) -> Invariant:
+    """Return the invariant without ``unless``, keeping its exception class."""
     if invariant.unless is None:
         return invariant
     strict = evolve(invariant, unless=None)
@@ -300,8 +301,15 @@ def guarantee_module_name(module: str) -> str:
     rest = module.removeprefix(_REFERENCE_MODULE_PREFIXES[0])
     if rest == module:
         return module
-    is_model = rest.partition(".")[0] in ("raft", "etcd", "network", "full", "served", "operations")
-    return _BUILTIN_PACKAGE_PREFIX + (rest if is_model else f"kube.{rest}")
+    is_top_level = rest.partition(".")[0] in (
+        "raft",
+        "etcd",
+        "network",
+        "full",
+        "served",
+        "operations",
+    )
+    return _BUILTIN_PACKAGE_PREFIX + (rest if is_top_level else f"kube.{rest}")
 
 
 @cache
@@ -323,7 +331,10 @@ def reject_private_reads(invariant: Invariant) -> None:
 
 
 def declared_invariants() -> tuple[Invariant, ...]:
-    """Return the invariants of all modules imported so far, by component and released name."""
+    """Return the invariants of all modules imported so far.
+
+    They are sorted by component and by their name before any renaming (``released_name``).
+    """
     return tuple(
         sorted(_declared.values(), key=lambda inv: (inv.component, released_name(inv.name)))
     )
@@ -351,9 +362,9 @@ def _validate_kind_filter(name: str, kinds: object) -> None:
     from wavetank.model.api.kind_names import built_in_kind_for, kind_name  # not needed for Raft
 
     for kind in kinds:
-        meant = built_in_kind_for(kind) if isinstance(kind, str) else kind_name(kind)
-        if meant not in (None, kind):
-            raise TypeError(f"invariant {name}: of= takes kind names; write {meant!r}")
+        correct_name = built_in_kind_for(kind) if isinstance(kind, str) else kind_name(kind)
+        if correct_name not in (None, kind):
+            raise TypeError(f"invariant {name}: of= takes kind names; write {correct_name!r}")
 
 
 def _validate_within_seconds(name: str, component: str, seconds: object) -> None:
@@ -371,7 +382,10 @@ def _validate_within_seconds(name: str, component: str, seconds: object) -> None
 
 
 def _reserve_invariant_name(function: Callable[..., Any]) -> str:
-    """Return an invariant's name. A user's keeps one that a built-in one was later renamed to."""
+    """Return the name under which to register an invariant.
+
+    A user's invariant keeps its name even if a built-in one has since been renamed to it.
+    """
     name = function.__name__
     if function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
         return builtin_name(name)
@@ -385,7 +399,7 @@ def _register_invariant(
     component: str,
     kind: Kind,
     source: str,
-    **more: Any,
+    **options: Any,
 ) -> F:
     name = _reserve_invariant_name(function)
     doc = describe_function(function)
@@ -396,24 +410,24 @@ def _register_invariant(
             f"{function.__module__}; rename one of them"
         )
     yields = kind is not Kind.SOMETIMES
-    why = find_declaration_error(function, yields=yields)
-    if why is not None:
-        raise TypeError(f"invariant {name} {why}")
-    if not isinstance(more.get("unless"), Ghost | None):
+    error = find_declaration_error(function, yields=yields)
+    if error is not None:
+        raise TypeError(f"invariant {name} {error}")
+    if not isinstance(options.get("unless"), Ghost | None):
         raise TypeError(
             f"invariant {name}: unless= takes a function declared by @trigger or @ghost"
         )
-    _validate_within_seconds(name, component, more.get("within_seconds"))
+    _validate_within_seconds(name, component, options.get("within_seconds"))
     check: Callable[..., Any] = function
     if not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
-        _validate_kind_filter(name, more.get("of", ()))
-        if "only" in more:
-            filters = (more[each] for each in ("sees", "by", "of", "only"))
-            more["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
+        _validate_kind_filter(name, options.get("of", ()))
+        if "only" in options:
+            filters = (options[each] for each in ("sees", "by", "of", "only"))
+            options["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
         if yields:
             has_result, is_monitor = kind in (Kind.HISTORY, Kind.EVENTUALLY), kind is Kind.HISTORY
             check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
-    _declared[name] = Invariant(name, component, kind, source, check, doc, **more)
+    _declared[name] = Invariant(name, component, kind, source, check, doc, **options)
     return function
 
 
@@ -451,9 +465,9 @@ def always(
       checked only in a hunt for that anomaly.
     - ``unless``: a :func:`trigger` that excuses violations, except in a hunt for ``anomaly``.
     """
-    more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    more |= {"anomaly": anomaly, "unless": unless, "within_seconds": within_seconds}
-    return lambda f: _register_invariant(f, component, Kind.ALWAYS, source, needs=needs, **more)
+    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
+    options |= {"anomaly": anomaly, "unless": unless, "within_seconds": within_seconds}
+    return lambda f: _register_invariant(f, component, Kind.ALWAYS, source, needs=needs, **options)
 
 
 @with_usage_hint('"kube"')
@@ -488,10 +502,17 @@ def transition(
     """
     if actions and sees is not None:
         raise TypeError("@transition takes either actions= or sees=, not both")
-    more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    more |= {"needs": needs, "actions": actions}
-    more |= {"sees": sees, "by": by, "of": of, "only": only, "anomaly": anomaly, "unless": unless}
-    return lambda f: _register_invariant(f, component, Kind.TRANSITION, source, **more)
+    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
+    options |= {"needs": needs, "actions": actions}
+    options |= {
+        "sees": sees,
+        "by": by,
+        "of": of,
+        "only": only,
+        "anomaly": anomaly,
+        "unless": unless,
+    }
+    return lambda f: _register_invariant(f, component, Kind.TRANSITION, source, **options)
 
 
 @with_usage_hint('"kube", start=0')
@@ -519,7 +540,7 @@ def history(
     or kind is an error. ``only`` filters by request type, verb or writer. ``needs`` is as for
     :func:`always`.
     """
-    more: dict[str, Any] = {
+    options: dict[str, Any] = {
         "start": start,
         "sees": sees,
         "by": by,
@@ -527,8 +548,8 @@ def history(
         "only": only,
         "ghosts": ghosts,
     }
-    more |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _register_invariant(f, component, Kind.HISTORY, source, needs=needs, **more)
+    options |= {"anomaly": anomaly, "unless": unless}
+    return lambda f: _register_invariant(f, component, Kind.HISTORY, source, needs=needs, **options)
 
 
 DEFAULT_STABLE_ROUNDS = 2
@@ -559,10 +580,10 @@ def eventually(
     ``needs(part)`` returns whether the property applies, for example whether the controllers that
     establish it are running.
     """
-    more: dict[str, Any] = {"lasting": lasting, "needs": needs, "ghosts": ghosts}
-    more |= {"anomaly": anomaly, "unless": unless}
+    options: dict[str, Any] = {"lasting": lasting, "needs": needs, "ghosts": ghosts}
+    options |= {"anomaly": anomaly, "unless": unless}
     return lambda f: _register_invariant(
-        f, component, Kind.EVENTUALLY, source, within=within, **more
+        f, component, Kind.EVENTUALLY, source, within=within, **options
     )
 
 
@@ -582,5 +603,7 @@ def sometimes(
     With ``each``, ``check(key, value)`` must be true for some value of the selected map.
     ``needs(part)`` returns whether the target is reachable in the run's configuration.
     """
-    more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    return lambda f: _register_invariant(f, component, Kind.SOMETIMES, source, needs=needs, **more)
+    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
+    return lambda f: _register_invariant(
+        f, component, Kind.SOMETIMES, source, needs=needs, **options
+    )

@@ -15,7 +15,7 @@ from pathlib import Path
 FIRST_RELEASE = "07ac9cd9"
 """Its names were replaced in the next release's JSON too, so they are not released names."""
 
-_taken: set[str] = set()
+_names_reserved_by_users: set[str] = set()
 """Present names that users have given to invariants of their own."""
 
 
@@ -69,6 +69,7 @@ def _present_names_table() -> dict[str, AliasedName]:
 
 @cache
 def _released_name_of(name: AliasedName) -> str:
+    """Return the oldest former name that is not of the first release, else the present one."""
     return next(
         (old for old in name.former if old not in load_rename_table()[FIRST_RELEASE]), str(name)
     )
@@ -77,7 +78,7 @@ def _released_name_of(name: AliasedName) -> str:
 def present_name(name: str) -> str:
     """Return the present name for a former one, and any other name as it is."""
     found = _present_names_table().get(name)
-    return name if found is None or name in _taken else builtin_name(found)
+    return name if found is None or name in _names_reserved_by_users else builtin_name(found)
 
 
 def present_names(names: Iterable[str]) -> tuple[str, ...]:
@@ -88,7 +89,7 @@ def present_names(names: Iterable[str]) -> tuple[str, ...]:
 def released_name(name: str) -> str:
     """Return the name by which files and JSON keys of earlier releases know an invariant."""
     found = _present_names_table().get(name)
-    return name if found is None or name in _taken else _released_name_of(found)
+    return name if found is None or name in _names_reserved_by_users else _released_name_of(found)
 
 
 def builtin_name(function_name: str) -> str:
@@ -96,7 +97,7 @@ def builtin_name(function_name: str) -> str:
     found = _present_names_table().get(function_name)
     if found is None:
         return function_name
-    return _released_name_of(found) if found in _taken else found
+    return _released_name_of(found) if found in _names_reserved_by_users else found
 
 
 def reserve_name_for_user(name: str) -> bool:
@@ -104,9 +105,13 @@ def reserve_name_for_user(name: str) -> bool:
 
     The built-in one goes by its released name from then on. Returns whether there is such a one.
     """
-    if name in _taken or released_name(name) == name or str(present_name(name)) != name:
+    if (
+        name in _names_reserved_by_users
+        or released_name(name) == name
+        or str(present_name(name)) != name
+    ):
         return False
-    _taken.add(name)
+    _names_reserved_by_users.add(name)
     return True
 
 

@@ -26,6 +26,7 @@ def _parse_int(text: str) -> int | None:
 
 
 def _compare_to_bound(value: str | None, bound: str, above: bool) -> bool:
+    """Evaluate the Gt operator if ``above``, else Lt. It is false unless both are integers."""
     if value is None:
         return False
     number, limit = _parse_int(value), _parse_int(bound)
@@ -82,11 +83,11 @@ def matches_node_affinity(
 
 def tolerates_taint(toleration: Toleration, taint: Taint) -> bool:
     """Return whether the toleration tolerates the taint."""
-    is_any = toleration.operator == "Exists"
+    is_exists = toleration.operator == "Exists"
     return (
         toleration.effect in ("", taint.effect)
-        and (toleration.key == taint.key or (not toleration.key and is_any))
-        and (is_any or toleration.value == taint.value)
+        and (toleration.key == taint.key or (not toleration.key and is_exists))
+        and (is_exists or toleration.value == taint.value)
     )
 
 

@@ -81,18 +81,18 @@ def attach_facts(
     names: Iterable[str] = (),
 ) -> str:
     """Return the message with these facts. A reason of None is ignored."""
-    statement = MessageWithFacts(message)
-    statement.facts = MessageFacts(
+    result = MessageWithFacts(message)
+    result.facts = MessageFacts(
         about, frozenset(filter(None, reasons)), tuple(objects), details, tuple(names)
     )
-    return statement
+    return result
 
 
 def copy_facts(message: str, original: str) -> str:
     """Return the message with the facts of the original."""
-    statement = MessageWithFacts(message)
-    statement.facts = facts_of(original)
-    return statement
+    result = MessageWithFacts(message)
+    result.facts = facts_of(original)
+    return result
 
 
 def facts_of(message: str) -> MessageFacts:

@@ -39,6 +39,7 @@ def depends_on(*fields: str) -> Callable[[P], P]:
 def fields_read(view: Projection) -> set[str]:
     """Return the component's fields that a view is known to read, or none if they are unknown."""
     is_getter = type(view) is attrgetter
+    # An attrgetter exposes its attribute paths only through its pickle protocol.
     paths: Any = view.__reduce__()[1] if is_getter else getattr(view, "fields_read", ())
     return {path.partition(".")[0] for path in paths}
 
@@ -69,7 +70,7 @@ def _build_field_comparator(names: tuple[str, ...]) -> Callable[[Any, Any], int]
 
     It is generated, because plain attribute access is several times faster than ``attrgetter``.
     """
-    bits = (f"(0 if old.{name} is new.{name} else {1 << at})" for at, name in enumerate(names))
+    bits = (f"(0 if old.{name} is new.{name} else {1 << bit})" for bit, name in enumerate(names))
     compare: Callable[[Any, Any], int] = eval(f"lambda old, new: {' + '.join(bits)}", {})
     return compare
 
@@ -104,16 +105,16 @@ class ComponentViews:
 
         ``fields`` is a result of ``compare``.
         """
-        differing = {name for at, name in enumerate(self._names) if fields >> at & 1}
+        differing = {name for bit, name in enumerate(self._names) if fields >> bit & 1}
         mask, views = 0, []
-        for place, view in self.views:
+        for index, view in self.views:
             names = fields_read(view)
             if names and names.isdisjoint(differing):
                 continue
-            if place in self._unread and _selects_whole_fields(view):
-                mask |= 1 << place
+            if index in self._unread and _selects_whole_fields(view):
+                mask |= 1 << index
             else:
-                views.append((place, view))
+                views.append((index, view))
         found = self.affected[fields] = mask, tuple(views)
         return found
 
@@ -122,10 +123,12 @@ MapChanges = tuple[tuple[Any, Any, Any], ...]
 """The changed entries of a map as (key, before, after). An absent value is None."""
 
 
-def _diff_maps(was: Mapping[Any, Any] | None, now: Mapping[Any, Any]) -> MapChanges:
-    was = was or {}
-    changed = ((key, was.get(key), new) for key, new in now.items() if was.get(key) is not new)
-    return (*changed, *((key, old, None) for key, old in was.items() if key not in now))
+def _diff_maps(before: Mapping[Any, Any] | None, after: Mapping[Any, Any]) -> MapChanges:
+    before = before or {}
+    changed = (
+        (key, before.get(key), new) for key, new in after.items() if before.get(key) is not new
+    )
+    return (*changed, *((key, old, None) for key, old in before.items() if key not in after))
 
 
 class StepDiff:
@@ -150,17 +153,17 @@ class StepDiff:
             views, compare = branch.views, branch.compare
             if compare is not None and previous is not None:
                 fields = compare(previous, component)
-                known, views = branch.affected.get(fields) or branch.affected_by(fields)
-                changed |= known
-            for place, view in views:
-                old, new = was[place], view(component)
+                unread_mask, views = branch.affected.get(fields) or branch.affected_by(fields)
+                changed |= unread_mask
+            for index, view in views:
+                old, new = was[index], view(component)
                 if new is not old and not (
                     type(new) is tuple is type(old)
                     and len(new) == len(old)
                     and all(map(is_, old, new))
                 ):
-                    now[place] = new
-                    changed |= 1 << place
+                    now[index] = new
+                    changed |= 1 << index
         self.before, self.after = before, after
         self.was, self.now, self.changed = was, now, changed
         self._moved: dict[int, MapChanges] = {}

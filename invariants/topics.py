@@ -37,7 +37,7 @@ NO_FILTER = Only()
 
 
 class HasFilters(Protocol):
-    """An invariant or a ghost variable."""
+    """The filters of a *reader* of observations: an invariant or a ghost variable."""
 
     @property
     def by(self) -> tuple[str, ...]:
@@ -58,21 +58,21 @@ def passes_filters(seen: Any, reader: HasFilters) -> bool:
     return _passes_static_filters(seen, reader) and (where is None or where(seen))
 
 
-def _passes_static_filters(seen: Any, reader: HasFilters) -> bool:
-    if reader.by and not _has_prefix(getattr(seen, "process", None), reader.by):
+def _passes_static_filters(observation: Any, reader: HasFilters) -> bool:
+    if reader.by and not _has_prefix(getattr(observation, "process", None), reader.by):
         return False
-    if reader.of and (kind := getattr(seen, "kind", None)) and kind not in reader.of:
+    if reader.of and (kind := getattr(observation, "kind", None)) and kind not in reader.of:
         return False
     only = reader.only
     return only is NO_FILTER or (
         (
             not only.requests
-            or not hasattr(seen, "request")
-            or isinstance(seen.request, only.requests)
+            or not hasattr(observation, "request")
+            or isinstance(observation.request, only.requests)
         )
-        and (not only.verbs or not hasattr(seen, "verb") or seen.verb in only.verbs)
-        and (not only.writers or _has_prefix(getattr(seen, "by", None), only.writers))
-        and (not only.streams or _has_prefix(getattr(seen, "stream", None), only.streams))
+        and (not only.verbs or not hasattr(observation, "verb") or observation.verb in only.verbs)
+        and (not only.writers or _has_prefix(getattr(observation, "by", None), only.writers))
+        and (not only.streams or _has_prefix(getattr(observation, "stream", None), only.streams))
     )
 
 
@@ -92,24 +92,24 @@ def build_exact_filter(
     if not (by or of) or function.__module__.startswith("wavetank."):
         return only
     filters = (("by", by, ("process", "by"), "process"), ("of", of, ("kind", "request"), "kind"))
-    for option, values, attributes, what in filters:
-        start = f"{function.__name__}: {option}="
+    for option, values, attributes, noun in filters:
+        prefix = f"{function.__name__}: {option}="
         if values and not isinstance(values, tuple):
-            raise TypeError(f"{start} must be a tuple, as in {option}=(one,), not {values!r:.60}")
+            raise TypeError(f"{prefix} must be a tuple, as in {option}=(one,), not {values!r:.60}")
         if values and not sees and not sees_all:
-            raise TypeError(f"{start} filters observations; add sees=, or remove it")
+            raise TypeError(f"{prefix} filters observations; add sees=, or remove it")
         for cls in sees if values and isinstance(sees, tuple) else ():
             if isinstance(cls, type) and not _may_have_attribute(cls, attributes):
                 raise TypeError(
-                    f"{start} cannot filter {cls.__name__}, which names no {what}; remove "
+                    f"{prefix} cannot filter {cls.__name__}, which names no {noun}; remove "
                     f"{option}= and test the observation in the function"
                 )
 
-    def where(seen: Any) -> bool:
-        process = getattr(seen, "process", None) or getattr(seen, "by", None) or ""
-        if (by and not process.startswith(by)) or (of and _observation_kind(seen) not in of):
+    def where(observation: Any) -> bool:
+        process = getattr(observation, "process", None) or getattr(observation, "by", None) or ""
+        if (by and not process.startswith(by)) or (of and _observation_kind(observation) not in of):
             return False
-        return only.where is None or only.where(seen)
+        return only.where is None or only.where(observation)
 
     return evolve(only, where=where)
 
@@ -127,11 +127,11 @@ _NON_KIND_REQUEST_MODULES = ("wavetank.model.etcd.", "wavetank.model.cluster.cli
 """Modules with observations whose ``request`` is for keys or a path, and not for a kind."""
 
 
-def _observation_kind(seen: Any) -> Any:
+def _observation_kind(observation: Any) -> Any:
     """Return the kind that an observation, or else its API request, is about; otherwise None."""
-    request = getattr(seen, "request", None)
-    if hasattr(seen, "kind") or request is None:
-        return getattr(seen, "kind", None)
+    request = getattr(observation, "request", None)
+    if hasattr(observation, "kind") or request is None:
+        return getattr(observation, "kind", None)
     from wavetank.model.apiserver.requests import Request, request_target  # not needed for Raft
 
     return request_target(request)[0] if isinstance(request, Request) else None
@@ -141,8 +141,8 @@ def where_predicates_for(
     seen: Any, readers: Iterable[HasFilters]
 ) -> tuple[Callable[[Any], bool], ...]:
     """Return the ``where`` predicates of the readers whose other filters ``seen`` passes."""
-    wheres = (e.only.where for e in readers if e.only.where and _passes_static_filters(seen, e))
-    return tuple(dict.fromkeys(wheres))
+    predicates = (e.only.where for e in readers if e.only.where and _passes_static_filters(seen, e))
+    return tuple(dict.fromkeys(predicates))
 
 
 def topic_getter(cls: type, readers: Iterable[HasFilters]) -> Callable[[Any], Hashable]:
@@ -163,5 +163,8 @@ def topic_getter(cls: type, readers: Iterable[HasFilters]) -> Callable[[Any], Ha
         used.update(path for path, values in filters.items() if values)
     paths = [(path.partition(".")[0], path) for path in sorted(used)]
     if cls.__dictoffset__ or hasattr(cls, "__getattr__"):  # instances may differ in attributes
-        return lambda it: (cls, *[hasattr(it, name) and attrgetter(at)(it) for name, at in paths])
+        return lambda it: (
+            cls,
+            *[hasattr(it, name) and attrgetter(path)(it) for name, path in paths],
+        )
     return attrgetter("__class__", *[path for name, path in paths if hasattr(cls, name)])

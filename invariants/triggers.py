@@ -61,6 +61,7 @@ def is_excused(message: str, excused: object) -> bool:
 
 
 def _merge_excused_subjects(excused: ExcusedSubjects, fired: TriggerResult) -> ExcusedSubjects:
+    """Add a predicate's result to a trigger's value. No subjects at all count as False."""
     if fired is None or isinstance(fired, bool):
         return fired or excused
     if isinstance(excused, bool):
@@ -98,7 +99,7 @@ def trigger(
             return excused if fired is False else _merge_excused_subjects(excused, fired)
 
         fold.__module__ = fires.__module__
-        doc, exact = describe_function(fires), build_exact_filter(fires, sees, by, of, only)
-        return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of, exact)
+        doc, exact_filter = describe_function(fires), build_exact_filter(fires, sees, by, of, only)
+        return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of, exact_filter)
 
     return declare

@@ -94,19 +94,19 @@ def wrap_with_validation(
     A failed ``assert`` becomes one message. ``has_result`` is true if the invariant's return value
     is used too, and ``is_monitor`` if that value is the next state of a history monitor.
     """
-    asserts = _has_assert(function)
+    has_assert = _has_assert(function)
 
-    def invalid(what: str, line: int | None = None) -> InvalidInvariantError:
+    def invalid(problem: str, line: int | None = None) -> InvalidInvariantError:
         code = unwrap(function).__code__
-        at = f"{code.co_filename}:{line or code.co_firstlineno}"
-        return InvalidInvariantError(f"{at}: invariant {function.__name__} {what}")
+        location = f"{code.co_filename}:{line or code.co_firstlineno}"
+        return InvalidInvariantError(f"{location}: invariant {function.__name__} {problem}")
 
     @wraps(function)
     def check(*arguments: Any) -> Generator[str, None, Any]:
         try:
             result = function(*arguments)
             if not isinstance(result, Generator):
-                if asserts and (result is None or is_monitor):
+                if has_assert and (result is None or is_monitor):
                     return result
                 if (
                     has_result
@@ -114,7 +114,7 @@ def wrap_with_validation(
                     or isinstance(result, str | bytes)
                 ):
                     raise invalid(f"returns {_describe_type(result)}; {_REPORT_VIOLATION_HINT}")
-            value = yield from checked(result)
+            value = yield from validated_messages(result)
         except AssertionError as error:
             if _is_raised_by_wavetank(error):
                 raise
@@ -124,7 +124,7 @@ def wrap_with_validation(
             raise invalid(f"returns {value!r:.60}, which is ignored; {_REPORT_VIOLATION_HINT}")
         return value
 
-    def checked(result: Any) -> Generator[str, None, Any]:
+    def validated_messages(result: Any) -> Generator[str, None, Any]:
         count = 0
         messages = iter(result)
         while True:

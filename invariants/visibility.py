@@ -1,12 +1,13 @@
-"""What a guarantee may read, and the check that it cannot reach a component's private state.
+"""What a guarantee may read, and the check that it cannot reach private state.
 
 The check reads code, not runs. It follows every global, closure and default that a declaration's
 functions refer to, so it also covers branches that rarely run, and it costs nothing per step. It
 knows an attribute by its name alone, so one that is computed at run time escapes it.
 
-A guarantee may excuse a stale read by what an observer of the network knows
-(``kube/oracle/public_facts.py``); an excuse that needs more makes it a reference check. In Raft,
-the state of the paper is public, and etcd's progress tracking and timers are not.
+A guarantee may exempt a stale read by what an observer of the network knows
+(``kube/oracle/public_facts.py``). If the exemption needs a component's private state, the invariant
+is a reference check instead. In Raft, the state of the paper is public, and etcd's progress
+tracking and timers are not.
 """
 
 from __future__ import annotations
@@ -57,7 +58,8 @@ _ATOMIC_TYPES = (str, int, float, bytes, type(None))
 public_facts: dict[int, object] = {}
 """The values that :func:`mark_as_public` has marked, by id."""
 
-_cleared: dict[frozenset[str], dict[int, object]] = {}
+_verified_values: dict[frozenset[str], dict[int, object]] = {}
+"""By set of private names, the values that are known to reach none of them, by id."""
 
 
 def mark_as_public(reader: T) -> T:
@@ -68,12 +70,12 @@ def mark_as_public(reader: T) -> T:
 
 def find_private_read(root: object, private: frozenset[str]) -> str | None:
     """Return how ``root`` reaches one of the ``private`` names (``f -> g -> .queue``), or None."""
-    cleared = _cleared.setdefault(private, {})
+    verified = _verified_values.setdefault(private, {})
     visited: dict[int, object] = {}
     pending: list[tuple[Any, tuple[str, ...]]] = [(root, ())]
     while pending:
         value, path = pending.pop()
-        if id(value) in visited or id(value) in cleared or id(value) in public_facts:
+        if id(value) in visited or id(value) in verified or id(value) in public_facts:
             continue
         visited[id(value)] = value
         if isinstance(value, FunctionType):
@@ -83,7 +85,7 @@ def find_private_read(root: object, private: frozenset[str]) -> str | None:
         pending += [
             (each, path) for each in _referents(value) if not isinstance(each, _ATOMIC_TYPES)
         ]
-    cleared.update(visited)
+    verified.update(visited)
     return None
 
 

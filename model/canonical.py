@@ -1,12 +1,13 @@
-"""Canonical forms: a value with its UIDs, terms, times and other sorts normalized.
+"""Canonical forms: a value with its UIDs, terms, times and similar values normalized.
 
-Two states that differ only in their UIDs, absolute terms or clock values have the same form if
-those sorts are normalized. Sorts are read from the annotations (``model/semantic_types.py``), so
-this module is independent of any model. A value without a treatment is kept as is: a missing
-annotation can make two forms differ, but never makes them equal.
+A *sort* is a semantic type of an int or a string, such as ``Term`` or ``Revision``. Two states that
+differ only in their UIDs, absolute terms or clock values have the same form if those sorts are
+normalized. Sorts are read from the annotations (``model/semantic_types.py``), so this module is
+independent of any model. A value without a normalizer is kept as is: a missing annotation can make
+two forms differ, but never makes them equal.
 
-A *treatment* takes the distinct values of its sorts, in order of first occurrence, and maps each to
-a replacement. It is sound if future behaviour depends only on what it preserves.
+A *normalizer* takes the distinct values of its sorts, in order of first occurrence, and maps each
+to a replacement. It is sound if future behaviour depends only on what it preserves.
 :func:`number_by_rank` is sound for revisions that are only compared with ``=`` and ``<``; a running
 timer needs :func:`offset_normalizer`.
 """
@@ -58,34 +59,37 @@ class FormWithOutline:
 
 
 def canonicalize(value: object, treatments: Mapping[TypeHint, Normalizer]) -> CanonicalForm:
-    """Return the canonical form of ``value``, using the given treatment for each sort.
+    """Return the canonical form of ``value``.
 
-    A sort without a treatment is grouped with its base type if that has one. A treatment of ``str``
-    therefore covers all strings that have no more specific treatment.
+    ``treatments`` maps each sort to its normalizer. A sort without a normalizer is grouped with its
+    base type if that has one. A normalizer for ``str`` therefore covers all strings that have no
+    more specific one.
     """
     flat = _flatten(value)
-    row = flat.row
-    by_treatment: dict[TypeHint, list[int]] = {}
-    for of_sort, positions in flat.places.items():
-        by_treatment.setdefault(_nearest_normalized_type(of_sort.sort, treatments), []).extend(
+    tokens = flat.row
+    positions_by_sort: dict[TypeHint, list[int]] = {}
+    for leaf, positions in flat.places.items():
+        positions_by_sort.setdefault(_nearest_normalized_type(leaf.sort, treatments), []).extend(
             positions
         )
-    by_treatment.pop(None, None)
-    for sort, positions in by_treatment.items():
+    positions_by_sort.pop(None, None)
+    for sort, positions in positions_by_sort.items():
         positions.sort()
-        values = [row[place] for place in positions]
+        values = [tokens[position] for position in positions]
         replacements = treatments[sort](tuple(dict.fromkeys(values)))
-        for place, each in zip(positions, values, strict=True):
-            row[place] = replacements[each]
-    for place, start, end in flat.repeats:
-        row[place : place + end - start] = row[start:end]
-    return tuple(row)
+        for position, each in zip(positions, values, strict=True):
+            tokens[position] = replacements[each]
+    # Copy the normalized first occurrence of each object over its later ones.
+    for position, start, end in flat.repeats:
+        tokens[position : position + end - start] = tokens[start:end]
+    return tuple(tokens)
 
 
 def _nearest_normalized_type(
-    sort: TypeHint, treatments: Mapping[TypeHint, Normalizer]
+    sort: TypeHint, normalizers: Mapping[TypeHint, Normalizer]
 ) -> TypeHint | None:
-    while sort is not None and sort not in treatments:
+    """Return the sort or its nearest base type that has a normalizer, or None."""
+    while sort is not None and sort not in normalizers:
         sort = newtype_base(sort)
     return sort
 
@@ -93,7 +97,11 @@ def _nearest_normalized_type(
 def distinct_values_of_type(value: object, sort: TypeHint) -> tuple[Any, ...]:
     """Return the distinct values of a sort in ``value``, in order of first occurrence."""
     flat = _last_flattened(value)
-    return tuple(dict.fromkeys([flat.row[place] for place in flat.places.get(_of_sort(sort), ())]))
+    return tuple(
+        dict.fromkeys(
+            [flat.row[position] for position in flat.places.get(_typed_leaf_for(sort), ())]
+        )
+    )
 
 
 # -- treatments ------------------------------------------------------------------------------------
@@ -123,12 +131,12 @@ def ignore_values(values: Sequence[Any]) -> Mapping[Any, Hashable]:
 
 
 def offset_normalizer(base: int, *, zero_is_none: bool = True) -> Normalizer:
-    """Return a treatment that maps each value to its offset from ``base``.
+    """Return a normalizer that maps each value to its offset from ``base``.
 
     Values below ``base`` keep only their relative order. With ``zero_is_none``, zero stays unset.
     """
 
-    def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
+    def normalize(values: Sequence[Any]) -> Mapping[Any, Hashable]:
         below = sorted(value for value in values if value < base)
         replacements: dict[Any, Hashable] = {value: n - len(below) for n, value in enumerate(below)}
         for value in values:
@@ -136,11 +144,11 @@ def offset_normalizer(base: int, *, zero_is_none: bool = True) -> Normalizer:
                 replacements[value] = value - base
         return replacements | _map_unset_values(values) if zero_is_none else replacements
 
-    return treat
+    return normalize
 
 
 def capping_normalizer(most: int) -> Normalizer:
-    """Return a treatment that caps values at ``most``.
+    """Return a normalizer that caps values at the limit ``most``.
 
     Use it for sorts that are compared only with lower values.
     """
@@ -157,16 +165,17 @@ class _TypedLeaf:
         self.sort = sort
 
 
-_of_sort: Callable[[TypeHint], _TypedLeaf] = cache(_TypedLeaf)
+_typed_leaf_for: Callable[[TypeHint], _TypedLeaf] = cache(_TypedLeaf)
 
 
 class _FlattenBuffer:
-    """A value being flattened into ``row``.
+    """A value being flattened.
 
-    - ``places``: the positions of each sort's values, outside ``repeats``.
+    - ``tokens``: the flat list so far: each class or length, followed by the contents.
+    - ``positions``: the indexes in ``tokens`` of each sort's values, outside ``repeats``.
     - ``spans``: by id, each object visited so far, with its start and end.
-    - ``repeats``: the position of each later occurrence of an object, with the span of the first.
-      A stored object is also in many caches, but is traversed and normalized only once.
+    - ``repeats``: the position of each later occurrence of an object, with the start and end of the
+      first. A stored object is also in many caches, but is traversed and normalized only once.
     """
 
     def __init__(self) -> None:
@@ -190,12 +199,12 @@ class _FlattenersByClass(dict[type, _Flattener | _TypedLeaf | None]):
         return step
 
 
-_steps_as: Callable[[TypeHint], _FlattenersByClass] = cache(_FlattenersByClass)
+_flatteners_for: Callable[[TypeHint], _FlattenersByClass] = cache(_FlattenersByClass)
 
 
 def _flatten(value: object) -> _FlattenBuffer:
     flat = _FlattenBuffer()
-    _flatten_into((_steps_as(Any),), (value,), flat)
+    _flatten_into((_flatteners_for(Any),), (value,), flat)
     return flat
 
 
@@ -206,59 +215,64 @@ def _flatten_into(
     steps: Iterable[_FlattenersByClass], values: Iterable[Any], flat: _FlattenBuffer
 ) -> None:
     """Flatten each value with the steps for its annotation. ``steps`` may be endless."""
-    row = flat.row
+    tokens = flat.row
     for by_class, value in zip(steps, values):  # noqa: B905  (a keyword slows down the call)
         step = by_class[type(value)]
         if step is None:
-            row.append(value)
+            tokens.append(value)
         elif isinstance(step, _TypedLeaf):
-            flat.places[step].append(len(row))
-            row.append(value)
+            flat.places[step].append(len(tokens))
+            tokens.append(value)
         else:
             step(value, flat)
 
 
-def _compile_flattener(kind: type, hint: TypeHint) -> _Flattener | _TypedLeaf | None:
-    match structure_of(kind, hint):
+def _compile_flattener(cls: type, hint: TypeHint) -> _Flattener | _TypedLeaf | None:
+    match structure_of(cls, hint):
         case Leaf(sort):
-            return None if sort is None else _of_sort(sort)
-        case ObjectFields(of, _):
-            return _fields_flattener(kind, of)
+            return None if sort is None else _typed_leaf_for(sort)
+        case ObjectFields(hints, _):
+            return _fields_flattener(cls, hints)
         case SequenceItems(each, _):
-            return _sequence_flattener(_steps_as(each))
-        case TuplePositions(of):
-            return _fixed_tuple_flattener(tuple(map(_steps_as, of)))
+            return _sequence_flattener(_flatteners_for(each))
+        case TuplePositions(hints):
+            return _fixed_tuple_flattener(tuple(map(_flatteners_for, hints)))
         case MappingEntries(keys, values):
-            return _mapping_flattener((_steps_as(keys), _steps_as(values)))
+            return _mapping_flattener((_flatteners_for(keys), _flatteners_for(values)))
 
 
-def _fields_flattener(kind: type, fields: tuple[tuple[str, TypeHint], ...]) -> _Flattener:
+def _fields_flattener(cls: type, fields: tuple[tuple[str, TypeHint], ...]) -> _Flattener:
     names, hints = [name for name, _ in fields], [hint for _, hint in fields]
-    read = attrgetter(*names) if len(names) > 1 else lambda it: [getattr(it, n) for n in names]
+    get_fields = (
+        attrgetter(*names) if len(names) > 1 else lambda obj: [getattr(obj, n) for n in names]
+    )
     is_dependent = any(isinstance(hint, DependentType) for hint in hints)
-    fixed = () if is_dependent else tuple(map(_steps_as, hints))
-    is_generic = bool(getattr(kind, "__parameters__", ()))  # its sorts depend on where it occurs
+    static_steps = () if is_dependent else tuple(map(_flatteners_for, hints))
+    is_generic = bool(getattr(cls, "__parameters__", ()))  # its sorts depend on where it occurs
 
     def walk(value: Any, flat: _FlattenBuffer) -> None:
-        row = flat.row
-        start, first = len(row), flat.spans.get(id(value))
-        if first is not None:
-            flat.repeats.append((start, first[1], first[2]))
-            row += row[first[1] : first[2]]
+        tokens = flat.row
+        start, earlier_span = len(tokens), flat.spans.get(id(value))
+        if earlier_span is not None:
+            flat.repeats.append((start, earlier_span[1], earlier_span[2]))
+            tokens += tokens[earlier_span[1] : earlier_span[2]]
             return
-        row.append(kind)
+        tokens.append(cls)
         _flatten_into(
-            _flatteners_for_hints(value, hints) if is_dependent else fixed, read(value), flat
+            _flatteners_for_hints(value, hints) if is_dependent else static_steps,
+            get_fields(value),
+            flat,
         )
         if not is_generic:
-            flat.spans[id(value)] = value, start, len(row)
+            flat.spans[id(value)] = value, start, len(tokens)
 
     return walk
 
 
 def _flatteners_for_hints(value: Any, hints: list[TypeHint]) -> list[_FlattenersByClass]:
     return [
-        _steps_as(hint.by(value) if isinstance(hint, DependentType) else hint) for hint in hints
+        _flatteners_for(hint.by(value) if isinstance(hint, DependentType) else hint)
+        for hint in hints
     ]
 
 

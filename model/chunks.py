@@ -73,8 +73,8 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
         """Split a dict that is in key order into chunks."""
         pairs = iter(in_order.items())
         chunks = []
-        while taken := dict(islice(pairs, CHUNK_SIZE)):
-            chunks.append(Chunk(taken))
+        while entries := dict(islice(pairs, CHUNK_SIZE)):
+            chunks.append(Chunk(entries))
         return cls(tuple(next(iter(c.entries)) for c in chunks), tuple(chunks), len(in_order))
 
     def _place(self, key: Any) -> int:
@@ -82,7 +82,7 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
         return max(bisect_right(self.firsts, key) - 1, 0)
 
     def _with(self, place: int, until: int, fresh: list[dict[K, V]], size: int) -> ChunkedMap[K, V]:
-        """Return a copy with the chunks from ``place`` up to, but excluding, ``until`` replaced."""
+        """Return a copy with the chunks from ``index`` up to, but excluding, ``stop`` replaced."""
         firsts = tuple(next(iter(entries)) for entries in fresh)
         chunks = tuple(Chunk(entries) for entries in fresh)
         return ChunkedMap(
@@ -93,55 +93,55 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
 
     def set(self, key: K, value: V) -> ChunkedMap[K, V]:
         """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
-        place = self._place(key)
-        entries = self.chunks[place].entries
+        index = self._place(key)
+        entries = self.chunks[index].entries
         if key in entries:
             if entries[key] is value:
                 return self
             chunks = list(self.chunks)
-            chunks[place] = Chunk({**entries, key: value})
+            chunks[index] = Chunk({**entries, key: value})
             return ChunkedMap(self.firsts, tuple(chunks), self._size)
         grown = insert_sorted(entries, key, value)
-        fresh = [grown]
+        replacements = [grown]
         if len(grown) > 2 * CHUNK_SIZE:
             pairs = iter(grown.items())
-            fresh = [dict(islice(pairs, len(grown) // 2)), dict(pairs)]
-        return self._with(place, place + 1, fresh, self._size + 1)
+            replacements = [dict(islice(pairs, len(grown) // 2)), dict(pairs)]
+        return self._with(index, index + 1, replacements, self._size + 1)
 
     def discard(self, key: K) -> ChunkedMap[K, V]:
         """Return a copy without ``key``, which must be present. Small chunks are merged."""
-        place = self._place(key)
-        remaining = self.chunks[place].entries.copy()
+        index = self._place(key)
+        remaining = self.chunks[index].entries.copy()
         del remaining[key]
-        until = place + 1
+        stop = index + 1
         if (
-            until < len(self.chunks)
-            and len(remaining) + len(self.chunks[until].entries) <= CHUNK_SIZE
+            stop < len(self.chunks)
+            and len(remaining) + len(self.chunks[stop].entries) <= CHUNK_SIZE
         ):
-            remaining.update(self.chunks[until].entries)
-            until += 1
-        return self._with(place, until, [remaining] if remaining else [], self._size - 1)
+            remaining.update(self.chunks[stop].entries)
+            stop += 1
+        return self._with(index, stop, [remaining] if remaining else [], self._size - 1)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
         """Iterate in key order over the entries whose key is at least ``first``."""
-        place = self._place(first)
-        entries = self.chunks[place].entries
+        index = self._place(first)
+        entries = self.chunks[index].entries
         return chain(
             islice(entries.items(), count_keys_before(entries, first), None),
-            chain.from_iterable(c.entries.items() for c in islice(self.chunks, place + 1, None)),
+            chain.from_iterable(c.entries.items() for c in islice(self.chunks, index + 1, None)),
         )
 
     def without_those_of(self, other: ChunkedMap[K, V]) -> dict[K, V]:
         """Return, in key order, the entries of the chunks that are not shared with ``other``."""
         shared = set(self.chunks).intersection(other.chunks)
-        fresh = (chunk.entries.items() for chunk in self.chunks if chunk not in shared)
-        return dict(chain.from_iterable(fresh))
+        unshared = (chunk.entries.items() for chunk in self.chunks if chunk not in shared)
+        return dict(chain.from_iterable(unshared))
 
     def total(self) -> int:
         """Return the sum of the hashes of all entries."""
         return sum(chunk.total() for chunk in self.chunks)
 
-    def _chunk(self, key: Any) -> dict[K, V]:
+    def _entries_for_key(self, key: Any) -> dict[K, V]:
         """Return the entries of the only chunk that can contain the key.
 
         A key that is below the first key, or not comparable with the keys, is in no chunk, so any
@@ -153,14 +153,14 @@ class ChunkedMap(Mapping[K, V], Generic[K, V]):
             return self.chunks[0].entries
 
     def __getitem__(self, key: K) -> V:
-        return self._chunk(key)[key]
+        return self._entries_for_key(key)[key]
 
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value for ``key``, or ``default``."""
-        return self._chunk(key).get(key, default)
+        return self._entries_for_key(key).get(key, default)
 
     def __contains__(self, key: object) -> bool:
-        return key in self._chunk(key)
+        return key in self._entries_for_key(key)
 
     def __iter__(self) -> Iterator[K]:
         return chain.from_iterable(chunk.entries for chunk in self.chunks)

@@ -69,91 +69,95 @@ def make_caching_digest(
     It encodes each object only once, so the values must be immutable. ``function_name`` returns
     the text to encode for a ``module:function`` field; format 1 traces included the module.
     """
-    kept = _EncodingCache(function_name)
+    encodings = _EncodingCache(function_name)
 
     def digest_of(value: Any) -> str:
-        if len(kept) > _MAX_CACHED:
-            kept.clear()
-        return _hash_value(value, kept)
+        if len(encodings) > _MAX_CACHED:
+            encodings.clear()
+        return _hash_value(value, encodings)
 
     return digest_of
 
 
-def _hash_value(value: Any, kept: _EncodingCache) -> str:
-    return blake2b(_encoder_for(value.__class__)(value, kept), digest_size=DIGEST_BYTES).hexdigest()
+def _hash_value(value: Any, encodings: _EncodingCache) -> str:
+    return blake2b(
+        _encoder_for(value.__class__)(value, encodings), digest_size=DIGEST_BYTES
+    ).hexdigest()
 
 
 @cache
 def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """Return the function that encodes instances of a class."""
-    for base, write in _SCALAR_ENCODERS.items():
+    for base, encode in _SCALAR_ENCODERS.items():
         if issubclass(kind, base):
-            return write
-    for base, write in _CONTAINER_ENCODERS.items():
+            return encode
+    for base, encode in _CONTAINER_ENCODERS.items():
         if issubclass(kind, base):
-            return _caching_encoder(write)
+            return _caching_encoder(encode)
     if hasattr(kind, "__attrs_attrs__"):
         return _caching_encoder(_attrs_encoder(kind))
-    return _reject_unhashable
+    return _reject_unencodable
 
 
 def _caching_encoder(
-    write: Callable[[Any, _EncodingCache], bytes],
+    encode: Callable[[Any, _EncodingCache], bytes],
 ) -> Callable[[Any, _EncodingCache], bytes]:
     """Wrap an encoder so that it caches its result for each object."""
 
-    def writing(value: Any, kept: _EncodingCache) -> bytes:
-        cached = kept.get(id(value))
+    def encode_cached(value: Any, encodings: _EncodingCache) -> bytes:
+        cached = encodings.get(id(value))
         if cached is not None:
             return cached[1]
-        form = write(value, kept)
-        if len(form) < _CACHE_CUTOFF_BYTES:
-            kept[id(value)] = value, form
-        return form
+        encoded = encode(value, encodings)
+        if len(encoded) < _CACHE_CUTOFF_BYTES:
+            encodings[id(value)] = value, encoded
+        return encoded
 
-    return writing
+    return encode_cached
 
 
-def _encode_none_or_bool(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_none_or_bool(value: Any, encodings: _EncodingCache) -> bytes:
     return b"N" if value is None else b"T" if value else b"F"
 
 
-def _encode_enum(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_enum(value: Any, encodings: _EncodingCache) -> bytes:
     text = f"{stored_qualified_name(type(value))}.{value.name}".encode()
     return b"E%d:%b" % (len(text), text)
 
 
-def _encode_int(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_int(value: Any, encodings: _EncodingCache) -> bytes:
     return b"I%d;" % value
 
 
-def _encode_str(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_str(value: Any, encodings: _EncodingCache) -> bytes:
     text = value.encode()
     return b"S%d:%b" % (len(text), text)
 
 
-def _encode_bytes(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_bytes(value: Any, encodings: _EncodingCache) -> bytes:
     return b"B%d:%b" % (len(value), value)
 
 
-def _encode_class(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_class(value: Any, encodings: _EncodingCache) -> bytes:
     return b"K%b;" % stored_qualified_name(value).encode()
 
 
-def _encode_sequence(value: Any, kept: _EncodingCache) -> bytes:
+def _encode_sequence(value: Any, encodings: _EncodingCache) -> bytes:
     return b"(%d:" % len(value) + b"".join(
-        [_encoder_for(item.__class__)(item, kept) for item in value]
+        [_encoder_for(item.__class__)(item, encodings) for item in value]
     )
 
 
-def _encode_set(value: Any, kept: _EncodingCache) -> bytes:
-    digests = sorted([_hash_value(item, kept) for item in value])
+def _encode_set(value: Any, encodings: _EncodingCache) -> bytes:
+    digests = sorted([_hash_value(item, encodings) for item in value])
     return b"{%d:%b" % (len(value), "".join(digests).encode())
 
 
-def _encode_mapping(value: Any, kept: _EncodingCache) -> bytes:
-    inside = [_encoder_for(part.__class__)(part, kept) for item in value.items() for part in item]
-    return b"M%d:" % len(value) + b"".join(inside)
+def _encode_mapping(value: Any, encodings: _EncodingCache) -> bytes:
+    parts = [
+        _encoder_for(part.__class__)(part, encodings) for item in value.items() for part in item
+    ]
+    return b"M%d:" % len(value) + b"".join(parts)
 
 
 _SCALAR_ENCODERS = {
@@ -181,33 +185,37 @@ def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """
     fields = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
     required = [f for f in fields if f.default is attrs.NOTHING]
-    given = [f.name for f in required]
-    functions = [
-        at for at, f in enumerate(required) if f.metadata.get("digest") == DIGEST_AS_FUNCTION_NAME
+    required_names = [f.name for f in required]
+    function_indexes = [
+        index
+        for index, f in enumerate(required)
+        if f.metadata.get("digest") == DIGEST_AS_FUNCTION_NAME
     ]
-    others = [
+    optional = [
         (f.name, f.default, b"LS%d:%b" % (len(f.name.encode()), f.name.encode()))
         for f in fields
         if f.default is not attrs.NOTHING
     ]
     name = stored_qualified_name(kind).encode()
-    begin = b"C%d:%b" % (len(name), name)
+    header = b"C%d:%b" % (len(name), name)
 
-    def write(value: Any, kept: _EncodingCache) -> bytes:
-        parts = [getattr(value, name) for name in given]
-        for at in functions:
-            parts[at] = kept.function_name(parts[at])
-        form = begin + b"".join([_encoder_for(part.__class__)(part, kept) for part in parts])
-        for name, default, label in others:
+    def encode(value: Any, encodings: _EncodingCache) -> bytes:
+        parts = [getattr(value, name) for name in required_names]
+        for index in function_indexes:
+            parts[index] = encodings.function_name(parts[index])
+        encoded = header + b"".join(
+            [_encoder_for(part.__class__)(part, encodings) for part in parts]
+        )
+        for name, default, label in optional:
             part = getattr(value, name)
             if part is not default and part != default:
-                form += label + _encoder_for(part.__class__)(part, kept)
-        return form
+                encoded += label + _encoder_for(part.__class__)(part, encodings)
+        return encoded
 
-    return write
+    return encode
 
 
-def _reject_unhashable(value: Any, kept: _EncodingCache) -> bytes:
+def _reject_unencodable(value: Any, encodings: _EncodingCache) -> bytes:
     raise TypeError(
         f"cannot hash a {type(value).__qualname__} in a model state: {value!r}; use an immutable "
         "type such as a frozen attrs class, a tuple or a FrozenMap"

@@ -23,38 +23,41 @@ from wavetank.model.values import WRITABLE_COPIERS
 T = TypeVar("T")
 
 _new, _set = object.__new__, object.__setattr__
-_copier_of = WRITABLE_COPIERS.get
+_get_copier = WRITABLE_COPIERS.get
 
 
 def evolve(value: T, /, **changes: Any) -> T:
     """Return a copy of ``value`` with fields changed. Raises ``TypeError`` for an unknown field."""
-    kind: Any = type(value)
-    copier = _copier_of(kind)
+    cls: Any = type(value)
+    copier = _get_copier(cls)
     if copier is not None:
+        # The copy has a writable class until ``__class__`` is restored below.
         copy: T = copier(value)
         try:
             for name in changes:
                 setattr(copy, name, changes[name])
         except AttributeError:
-            raise TypeError(f"{kind.__name__} has no field {name!r}") from None
-        copy.__class__ = kind
+            raise TypeError(f"{cls.__name__} has no field {name!r}") from None
+        copy.__class__ = cls
         return copy
-    size, places, read = _copy_strategy_for(kind)
-    if size:
+    field_count, positions, read_fields = _copy_strategy_for(cls)
+    if field_count:
         fields = value.__dict__ | changes  # copies all fields at once
-        if len(fields) != size:
-            for name, stored in stored_fields(kind).items():
+        if len(fields) != field_count:
+            for name, stored in stored_fields(cls).items():
                 if name in changes:
                     fields[stored] = fields.pop(name)
-        if len(fields) == size:  # otherwise: an unknown field, or a cached value that may be stale
-            changed: T = _new(kind)
+        if (
+            len(fields) == field_count
+        ):  # otherwise: an unknown field, or a cached value that may be stale
+            changed: T = _new(cls)
             _set(changed, "__dict__", fields)
             return changed
-    elif read is not None and changes.keys() <= places.keys():
-        values = list(read(value))
+    elif read_fields is not None and changes.keys() <= positions.keys():
+        values = list(read_fields(value))
         for name, new in changes.items():
-            values[places[name]] = new
-        constructed: T = kind(*values)
+            values[positions[name]] = new
+        constructed: T = cls(*values)
         return constructed
     return attrs.evolve(value, **changes)  # type: ignore[misc]
 
@@ -68,15 +71,15 @@ getter that returns all fields as a tuple.
 
 
 @cache
-def _copy_strategy_for(kind: Any) -> _CopyStrategy:
-    fields = attrs.fields(kind)
-    if hasattr(kind, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
+def _copy_strategy_for(cls: Any) -> _CopyStrategy:
+    fields = attrs.fields(cls)
+    if hasattr(cls, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
         return 0, {}, None
-    has_slots = any(type(getattr(kind, f.name, None)) is MemberDescriptorType for f in fields)
-    has_aliases = any(f.alias != f.name and f.alias not in stored_fields(kind) for f in fields)
+    has_slots = any(type(getattr(cls, f.name, None)) is MemberDescriptorType for f in fields)
+    has_aliases = any(f.alias != f.name and f.alias not in stored_fields(cls) for f in fields)
     if not (has_slots or has_aliases or any(f.converter or f.validator for f in fields)):
         return len(fields), {}, None
     if len(fields) < 2:  # attrgetter does not return a tuple for a single field
         return 0, {}, None
-    places = {f.alias: place for place, f in enumerate(fields)}
-    return 0, places, attrgetter(*(f.name for f in fields))
+    positions = {f.alias: position for position, f in enumerate(fields)}
+    return 0, positions, attrgetter(*(f.name for f in fields))

@@ -142,18 +142,18 @@ def fault_rule(
     In a rule for ``add_rule``, ``fault`` is a new name or that of a fault whose limit it shares,
     and ``step`` may be a generator that yields the model's actions, such as ``CrashNode("n1")``.
     """
-    spent = f"no {fault_label(fault)!r} faults are left in this run"
+    spent_reason = f"no {fault_label(fault)!r} faults are left in this run"
 
-    def refuse(state: W, chosen: Any) -> str | None:
+    def why_not_with_budget(state: W, action_taken: Any) -> str | None:
         if state.faults.is_spent(fault):
-            return spent
-        return why_not(state, chosen)
+            return spent_reason
+        return why_not(state, action_taken)
 
     return Rule(
         action=action,
         step=FaultStep(fault, step, why_not, candidates),
         domains=domains,
-        why_not=refuse,
+        why_not=why_not_with_budget,
         weight=weight,
         fault=fault,
         candidates=lambda state: () if state.faults.is_spent(fault) else candidates(state),

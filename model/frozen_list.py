@@ -55,7 +55,7 @@ class FrozenList(Sequence[T], Generic[T]):
         self._hash = None
 
     @classmethod
-    def _adopt(cls, chunks: tuple[_Chunk[T], ...], dropped: int, size: int) -> FrozenList[T]:
+    def _from_chunks(cls, chunks: tuple[_Chunk[T], ...], dropped: int, size: int) -> FrozenList[T]:
         result: FrozenList[T] = object.__new__(cls)
         result._chunks, result._dropped, result._size, result._hash = chunks, dropped, size, None
         return result
@@ -71,13 +71,15 @@ class FrozenList(Sequence[T], Generic[T]):
         chunks = self._chunks
         if chunks and len(chunks[-1].items) + len(items) <= _CHUNK_SIZE:
             last = _Chunk(chunks[-1].items + items)
-            return self._adopt((*chunks[:-1], last), self._dropped, self._size + len(items))
+            return self._from_chunks((*chunks[:-1], last), self._dropped, self._size + len(items))
         if chunks and len(chunks[-1].items) < _CHUNK_SIZE:
             chunks, items = chunks[:-1], chunks[-1].items + items
             added = len(items) - len(self._chunks[-1].items)
         else:
             added = len(items)
-        return self._adopt(chunks + _split_into_chunks(items), self._dropped, self._size + added)
+        return self._from_chunks(
+            chunks + _split_into_chunks(items), self._dropped, self._size + added
+        )
 
     def drop(self, count: int) -> FrozenList[T]:
         """Return the list without its first ``count`` items."""
@@ -85,17 +87,19 @@ class FrozenList(Sequence[T], Generic[T]):
             return self
         if count >= self._size:
             return FrozenList()
-        whole, dropped = divmod(self._dropped + count, _CHUNK_SIZE)
-        return self._adopt(self._chunks[whole:], dropped, self._size - count)
+        chunk_index, dropped = divmod(self._dropped + count, _CHUNK_SIZE)
+        return self._from_chunks(self._chunks[chunk_index:], dropped, self._size - count)
 
     def since(self, position: int) -> Iterator[T]:
         """Iterate over the items from ``position`` on, without traversing the earlier ones."""
-        whole, start = divmod(self._dropped + max(position, 0), _CHUNK_SIZE)
-        if whole >= len(self._chunks):
+        chunk_index, start = divmod(self._dropped + max(position, 0), _CHUNK_SIZE)
+        if chunk_index >= len(self._chunks):
             return iter(())
         return chain(
-            islice(self._chunks[whole].items, start, None),
-            chain.from_iterable(chunk.items for chunk in islice(self._chunks, whole + 1, None)),
+            islice(self._chunks[chunk_index].items, start, None),
+            chain.from_iterable(
+                chunk.items for chunk in islice(self._chunks, chunk_index + 1, None)
+            ),
         )
 
     def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
@@ -106,8 +110,10 @@ class FrozenList(Sequence[T], Generic[T]):
         """
         chunks = self._chunks
         if self._size > 1 and len(last := chunks[-1].items) > 1 and key(last[-2]) <= value:
-            newest = key(last[-1])  # fast path: most callers want only the newest item
-            return last[-1:] if newest > value and (until is None or newest <= until) else ()
+            newest_key = key(last[-1])  # fast path: most callers want only the newest item
+            return (
+                last[-1:] if newest_key > value and (until is None or newest_key <= until) else ()
+            )
         if len(chunks) == 1:
             items = chunks[0].items
             start = bisect_right(items, value, self._dropped, key=key)
@@ -117,9 +123,9 @@ class FrozenList(Sequence[T], Generic[T]):
         if first and key(chunks[first].items[0]) > value:
             first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))
         found: list[T] = []
-        for place in range(first, len(chunks)):
-            items = chunks[place].items
-            start = bisect_right(items, value, 0 if place else self._dropped, key=key)
+        for chunk_index in range(first, len(chunks)):
+            items = chunks[chunk_index].items
+            start = bisect_right(items, value, 0 if chunk_index else self._dropped, key=key)
             end = len(items) if until is None else bisect_right(items, until, start, key=key)
             found += items[start:end]
             if end < len(items):
@@ -139,8 +145,8 @@ class FrozenList(Sequence[T], Generic[T]):
         position = index + self._size if index < 0 else index
         if not 0 <= position < self._size:
             raise IndexError(index)
-        whole, rest = divmod(self._dropped + position, _CHUNK_SIZE)
-        return self._chunks[whole].items[rest]
+        chunk_index, offset = divmod(self._dropped + position, _CHUNK_SIZE)
+        return self._chunks[chunk_index].items[offset]
 
     def __iter__(self) -> Iterator[T]:
         return self.since(0)
@@ -177,4 +183,6 @@ class FrozenList(Sequence[T], Generic[T]):
 
 
 def _split_into_chunks(items: tuple[T, ...]) -> tuple[_Chunk[T], ...]:
-    return tuple(_Chunk(items[at : at + _CHUNK_SIZE]) for at in range(0, len(items), _CHUNK_SIZE))
+    return tuple(
+        _Chunk(items[start : start + _CHUNK_SIZE]) for start in range(0, len(items), _CHUNK_SIZE)
+    )

@@ -91,6 +91,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         if old is value:
             return self
         if old is _ABSENT:
+            # A new key that does not sort last cannot simply be appended.
             if self and not _max_key(self) < key:
                 return _record_update(
                     self, key, _from_sorted_entries(insert_sorted(self, key, value))
@@ -100,7 +101,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         changed = _writable()
         changed |= self
         changed[key] = value
-        history = self._way  # _on(), inlined: this is the most frequent update in a model
+        history = (
+            self._way
+        )  # _record_update(), inlined: this is the most frequent update in a model
         if history is None or history[2] == _MAX_HISTORY_LENGTH:
             history = self._way = (None, key, 0)
         changed._way = (history, key, history[2] + 1)
@@ -123,7 +126,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         if key not in self:
             return self
         result = _new_small_map(self)
-        _drop(result, key)
+        _dict_delitem(result, key)
         return _record_update(self, key, result)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
@@ -149,6 +152,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         updates that produced it, which is the fast path. Otherwise, for large maps, only the chunks
         that differ are compared.
         """
+        # A history is (previous history, changed key, chain length).
         history = self._way
         if (
             history is not None and history[2] and history[0] is before._way
@@ -175,8 +179,8 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         return (FrozenMap, (dict(self.items()),))
 
     def __repr__(self) -> str:
-        inside = ", ".join(f"{key!r}: {value!r}" for key, value in self.items())
-        return f"FrozenMap({{{inside}}})"
+        text = ", ".join(f"{key!r}: {value!r}" for key, value in self.items())
+        return f"FrozenMap({{{text}}})"
 
 
 _UpdateHistory: TypeAlias = tuple[Any, Any, int]
@@ -214,7 +218,7 @@ def _changed_keys_from_history(before: FrozenMap[K, V], after: FrozenMap[K, V]) 
 _ABSENT = object()
 _new: Any = dict.__new__
 _writable: Any = _Table
-_drop: Any = dict.__delitem__
+_dict_delitem: Any = dict.__delitem__
 
 
 def _new_small_map(entries: Mapping[K, V]) -> FrozenMap[K, V]:
@@ -258,18 +262,18 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
 
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
         """See :meth:`FrozenMap.set`."""
-        moved = self.chunks.set(key, value)
-        return self if moved is self.chunks else _record_update(self, key, self.of(moved))
+        new_chunks = self.chunks.set(key, value)
+        return self if new_chunks is self.chunks else _record_update(self, key, self.of(new_chunks))
 
     def discard(self, key: K) -> FrozenMap[K, V]:
         """See :meth:`FrozenMap.discard`."""
         if key not in self.chunks:
             return self
-        fewer = self.chunks.discard(key)
+        new_chunks = self.chunks.discard(key)
         result = (
-            _from_sorted_entries(dict(fewer.items()))
-            if len(fewer) <= MAX_UNCHUNKED_SIZE
-            else self.of(fewer)
+            _from_sorted_entries(dict(new_chunks.items()))
+            if len(new_chunks) <= MAX_UNCHUNKED_SIZE
+            else self.of(new_chunks)
         )
         return _record_update(self, key, result)
 
@@ -333,15 +337,19 @@ def _memoized_diff(
     """Compute :meth:`FrozenMap.changes_from`; memoized because several callers diff each step."""
     keys = _changed_keys_from_history(before, after)
     if keys is not None:
-        rows = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
-        return tuple([row for row in rows if row[1] is not row[2]])
+        changes = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
+        return tuple([row for row in changes if row[1] is not row[2]])
     found: Iterator[EntryChange[K, V]]
     if isinstance(before, _ChunkedFrozenMap) and isinstance(after, _ChunkedFrozenMap):
         old, new = before.chunks, after.chunks
         if old.firsts == new.firsts:
             pairs = zip(old.chunks, new.chunks, strict=True)
-            differ = ((left.entries, right.entries) for left, right in pairs if left is not right)
-            found = (change for left, right in differ for change in _diff_entries(left, right))
+            changed_chunks = (
+                (left.entries, right.entries) for left, right in pairs if left is not right
+            )
+            found = (
+                change for left, right in changed_chunks for change in _diff_entries(left, right)
+            )
         else:
             found = _diff_entries(old.without_those_of(new), new.without_those_of(old))
     else:

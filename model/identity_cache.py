@@ -43,55 +43,55 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
 
     One entry suffices because several callers inspect the same state in succession.
     """
-    nothing = (object(),)
+    no_args = (object(),)
     count = _fixed_argument_count(function)
-    had: tuple[Any, ...] = nothing
-    answer: Any = None
+    last_args: tuple[Any, ...] = no_args
+    last_result: Any = None
 
-    def of_one(args: Any) -> Any:
-        nonlocal had, answer
-        if had[0] is not args:
-            answer = function(args)  # type: ignore[call-arg]
-            had = (args,)
-        return answer
+    def call_1(args: Any) -> Any:
+        nonlocal last_args, last_result
+        if last_args[0] is not args:
+            last_result = function(args)  # type: ignore[call-arg]
+            last_args = (args,)
+        return last_result
 
-    def of_two(one: Any, two: Any) -> Any:
-        nonlocal had, answer
-        if had[0] is not one or had[1] is not two:
-            answer = function(one, two)  # type: ignore[call-arg]
-            had = one, two
-        return answer
+    def call_2(one: Any, two: Any) -> Any:
+        nonlocal last_args, last_result
+        if last_args[0] is not one or last_args[1] is not two:
+            last_result = function(one, two)  # type: ignore[call-arg]
+            last_args = one, two
+        return last_result
 
-    def of_three(one: Any, two: Any, three: Any) -> Any:
-        nonlocal had, answer
-        if had[0] is not one or had[1] is not two or had[2] is not three:
-            answer = function(one, two, three)  # type: ignore[call-arg]
-            had = one, two, three
-        return answer
+    def call_3(one: Any, two: Any, three: Any) -> Any:
+        nonlocal last_args, last_result
+        if last_args[0] is not one or last_args[1] is not two or last_args[2] is not three:
+            last_result = function(one, two, three)  # type: ignore[call-arg]
+            last_args = one, two, three
+        return last_result
 
-    def of_several(*args: P.args, **named: P.kwargs) -> T:
-        nonlocal had, answer
-        if len(had) == len(args):
-            for one, other in zip(had, args):  # noqa: B905  (lengths checked above)
+    def call_n(*args: P.args, **named: P.kwargs) -> T:
+        nonlocal last_args, last_result
+        if len(last_args) == len(args):
+            for one, other in zip(last_args, args):  # noqa: B905  (lengths checked above)
                 if one is not other:
                     break
             else:
-                return answer  # type: ignore[no-any-return]
-        answer = function(*args, **named)
-        had = args
-        return answer  # type: ignore[no-any-return]
+                return last_result  # type: ignore[no-any-return]
+        last_result = function(*args, **named)
+        last_args = args
+        return last_result  # type: ignore[no-any-return]
 
-    def forget() -> None:
-        nonlocal had, answer
-        had, answer = nothing, None
+    def cache_clear() -> None:
+        nonlocal last_args, last_result
+        last_args, last_result = no_args, None
 
-    fixed: dict[int, Any] = {1: of_one, 2: of_two, 3: of_three}  # faster than ``*args``
-    remembering: Any = wraps(function)(fixed.get(count, of_several))
-    if count in fixed:  # so that arguments can be passed by name
+    wrapper_by_count: dict[int, Any] = {1: call_1, 2: call_2, 3: call_3}  # faster than ``*args``
+    memoized: Any = wraps(function)(wrapper_by_count.get(count, call_n))
+    if count in wrapper_by_count:  # so that arguments can be passed by name
         names = function.__code__.co_varnames[:count]
-        remembering.__code__ = remembering.__code__.replace(co_varnames=names)
-    remembering.cache_clear = forget
-    return remembering  # type: ignore[no-any-return]
+        memoized.__code__ = memoized.__code__.replace(co_varnames=names)
+    memoized.cache_clear = cache_clear
+    return memoized  # type: ignore[no-any-return]
 
 
 def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
@@ -101,21 +101,21 @@ def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
-        known: dict[tuple[int, ...], tuple[T, Any]] = {}
+        results: dict[tuple[int, ...], tuple[T, Any]] = {}
 
         @wraps(function)
-        def remembering(*args: Any) -> T:
+        def memoized(*args: Any) -> T:
             key: tuple[int, ...] = ()
             for each in args:  # faster than ``map`` for so few
                 key += (id(each),)
-            found = known.get(key)
+            found = results.get(key)
             if found is None:
-                if len(known) >= size:
-                    known.clear()
-                found = known[key] = function(*args), args  # type: ignore[call-arg]
+                if len(results) >= size:
+                    results.clear()
+                found = results[key] = function(*args), args  # type: ignore[call-arg]
             return found[0]
 
-        remembering.cache_clear = known.clear  # type: ignore[attr-defined]
-        return remembering  # type: ignore[return-value]
+        memoized.cache_clear = results.clear  # type: ignore[attr-defined]
+        return memoized  # type: ignore[return-value]
 
     return decorate

@@ -68,22 +68,26 @@ def _always_enabled(state: Any, action: Any) -> None:
     return None
 
 
-def _build_guard(row: Any) -> Callable[[Any, Any], str | None]:
-    """Return a guard that checks the row's own condition, then its ``allowed`` predicate."""
-    own: Callable[[Any, Any], str | None] = row.guard
-    allowed: Callable[[Any], bool] | None = row.may
+def _build_guard(rule: Any) -> Callable[[Any, Any], str | None]:
+    """Return a guard that checks the rule's own condition, then its ``allowed`` predicate."""
+    guard: Callable[[Any, Any], str | None] = rule.guard
+    allowed: Callable[[Any], bool] | None = rule.may
     if allowed is None:
-        return own
+        return guard
 
     def why_not(state: Any, action: Any) -> str | None:
-        reason = own(state, action)
+        reason = guard(state, action)
         return reason if reason is not None or allowed(state) else NOT_ALLOWED_REASON
 
     return why_not
 
 
 class _RuleBase(Generic[W]):
-    """Base class of rules and schedules: enumerates their actions and checks which are enabled."""
+    """Base class of rules and schedules: lists their actions and checks which are enabled.
+
+    The constructor arguments ``allowed`` and ``why_not`` are stored as ``may`` and ``guard``. The
+    attribute ``why_not`` checks both. See :class:`Rule` for all fields.
+    """
 
     __slots__ = ()
     action: type[Action]
@@ -120,7 +124,7 @@ class _RuleBase(Generic[W]):
         chosen = values_from_draws(self.domains(state), draws)
         return None if chosen is None else self.action(*chosen)
 
-    def _lifted(
+    def _lifted_arguments(
         self,
         get: Callable[[V], W],
         why_not: Callable[[V, Any], str | None] | None,
@@ -128,27 +132,27 @@ class _RuleBase(Generic[W]):
         prefix: str,
     ) -> dict[str, Any]:
         """Return this row's constructor arguments, adapted to an enclosing state."""
-        own: Any = self
-        guard, candidates, may = own.why_not, own.candidates, own.may
+        rule: Any = self
+        guard, candidates, may = rule.why_not, rule.candidates, rule.may
 
-        def refuse(whole: V, action: Any) -> str | None:
-            reason = None if why_not is None else why_not(whole, action)
-            return reason if reason is not None else guard(get(whole), action)
+        def lifted_why_not(outer: V, action: Any) -> str | None:
+            reason = None if why_not is None else why_not(outer, action)
+            return reason if reason is not None else guard(get(outer), action)
 
         return {
             "action": self.action,
-            "domains": lambda whole: self.domains(get(whole)),
-            "why_not": refuse,
-            "weight": own.weight if weight is None else weight,
-            "fault": own.fault,
-            "candidates": candidates and (lambda whole: candidates(get(whole))),
-            "allowed": may and (lambda whole: may(get(whole))),
+            "domains": lambda outer: self.domains(get(outer)),
+            "why_not": lifted_why_not,
+            "weight": rule.weight if weight is None else weight,
+            "fault": rule.fault,
+            "candidates": candidates and (lambda outer: candidates(get(outer))),
+            "allowed": may and (lambda outer: may(get(outer))),
             "name": f"{prefix}.{self.name}" if prefix else self.name,
         }
 
 
-def _default_rule_name(row: Any) -> str:
-    name: str = row.action.kind()
+def _default_rule_name(rule: Any) -> str:
+    name: str = rule.action.kind()
     return name
 
 
@@ -206,8 +210,8 @@ class Rule(_RuleBase[W]):
         qualifies the name: with ``raft``, ``crash`` becomes ``raft.crash``.
         """
         return Rule(
-            step=lambda whole, action: put(whole, self.step(get(whole), action)),
-            **self._lifted(get, why_not, weight, prefix),
+            step=lambda outer, action: put(outer, self.step(get(outer), action)),
+            **self._lifted_arguments(get, why_not, weight, prefix),
         )
 
 
@@ -246,18 +250,18 @@ class Schedule(_RuleBase[W]):
     ) -> Schedule[V]:
         """Return this schedule adapted to an enclosing state; it runs the lifted small steps."""
 
-        def steps(whole: V, action: Any) -> Steps[V]:
-            inner = self.steps(get(whole), action)
-            small = next(inner, None)
-            while small is not None:
-                whole = yield small
+        def steps(outer: V, action: Any) -> Steps[V]:
+            inner = self.steps(get(outer), action)
+            small_step = next(inner, None)
+            while small_step is not None:
+                outer = yield small_step
                 try:
-                    small = inner.send(get(whole))
+                    small_step = inner.send(get(outer))
                 except StopIteration:
                     return
 
-        more = self._lifted(get, why_not, weight, prefix)
-        return Schedule(steps=steps, sure=self.sure, **more)
+        arguments = self._lifted_arguments(get, why_not, weight, prefix)
+        return Schedule(steps=steps, sure=self.sure, **arguments)
 
 
 Row: TypeAlias = Rule[W] | Schedule[W]
@@ -276,20 +280,20 @@ class Component(Generic[W]):
 
 
 def _index_rules_by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
-    rows: dict[type[Action], Row[Any]] = {}
+    by_action: dict[type[Action], Row[Any]] = {}
     names: dict[str, type[Action]] = {}
-    for row in model.rules:
-        if row.action in rows:
-            raise ValueError(f"the {model.name} model has two rules for {row.action.__name__}")
-        other = names.setdefault(row.name, row.action)
-        if other is not row.action:
+    for rule in model.rules:
+        if rule.action in by_action:
+            raise ValueError(f"the {model.name} model has two rules for {rule.action.__name__}")
+        other = names.setdefault(rule.name, rule.action)
+        if other is not rule.action:
             raise ValueError(
-                f"the {model.name} model has two action types named {row.name!r}, in "
-                f"{other.__module__} and in {row.action.__module__}; rename one with Rule(..., "
+                f"the {model.name} model has two action types named {rule.name!r}, in "
+                f"{other.__module__} and in {rule.action.__module__}; rename one with Rule(..., "
                 "name=...) or lift(..., prefix=...)"
             )
-        rows[row.action] = row
-    return rows
+        by_action[rule.action] = rule
+    return by_action
 
 
 MAX_SCHEDULE_STEPS = 100_000
@@ -338,8 +342,8 @@ class Model(Generic[W]):
 
     def name_of(self, action: Action) -> str:
         """Return the model's name for this kind of action, or its kind if it has no rule."""
-        row = self._by_action.get(type(action))
-        return type(action).kind() if row is None else row.name
+        rule = self._by_action.get(type(action))
+        return type(action).kind() if rule is None else rule.name
 
     @keyword_aliases(world="state")
     def enabled(self, state: W) -> Iterator[Action]:
@@ -365,25 +369,25 @@ class Model(Generic[W]):
         step that is not (a bug in the schedule). ``is_enabled`` skips the check of the action
         itself.
         """
-        row = self._by_action.get(type(action))
-        why = None if is_enabled else self.why_not(state, action)
-        if why is not None or row is None:
-            raise NotEnabled(action, why or "no such action")
-        if isinstance(row, Rule):
-            yield action, row.step(state, action)
+        rule = self._by_action.get(type(action))
+        reason = None if is_enabled else self.why_not(state, action)
+        if reason is not None or rule is None:
+            raise NotEnabled(action, reason or "no such action")
+        if isinstance(rule, Rule):
+            yield action, rule.step(state, action)
             return
-        steps = row.steps(state, action)
-        small = next(steps, None)
+        steps = rule.steps(state, action)
+        small_step = next(steps, None)
         count = 0
-        while small is not None:
-            inner = self._by_action.get(type(small))
-            if isinstance(inner, Rule) and (row.sure or inner.why_not(state, small) is None):
-                done = inner.step(state, small)  # avoids a nested generator
-                yield small, done
-                state = done.state
+        while small_step is not None:
+            inner = self._by_action.get(type(small_step))
+            if isinstance(inner, Rule) and (rule.sure or inner.why_not(state, small_step) is None):
+                transition = inner.step(state, small_step)  # avoids a nested generator
+                yield small_step, transition
+                state = transition.state
                 count += 1
             else:
-                for each in self.transitions(state, small):
+                for each in self.transitions(state, small_step):
                     yield each
                     state = each[1].state
                     count += 1
@@ -393,7 +397,7 @@ class Model(Generic[W]):
                     f"than {MAX_SCHEDULE_STEPS} primitive steps"
                 )
             try:
-                small = steps.send(state)
+                small_step = steps.send(state)
             except StopIteration:
                 return
 

@@ -41,7 +41,7 @@ _SHARED_MEMBERS = {
 
 _AttrsFieldType: type = type(attrs.field())
 
-_other_options = attrgetter(
+_get_unsupported_options = attrgetter(
     "_validator", "alias", "converter", "eq_key", "kw_only", "on_setattr", "order_key", "type"
 )
 
@@ -94,10 +94,12 @@ def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None
     """Return the field for a default value or an ``attrs.field()``, if it is only stored."""
     if not isinstance(value, _AttrsFieldType):
         return PlainField(name, annotation, value)
-    it: Any = value
-    if not it.init or it.hash is not None or any(_other_options(it)):
+    attr: Any = value
+    if not attr.init or attr.hash is not None or any(_get_unsupported_options(attr)):
         return None
-    return PlainField(name, annotation, it._default, it.eq, it.order, it.repr, it.metadata)
+    return PlainField(
+        name, annotation, attr._default, attr.eq, attr.order, attr.repr, attr.metadata
+    )
 
 
 def _inherited_fields(cls: type) -> list[PlainField] | None:
@@ -166,9 +168,11 @@ class _LazyAttributes:
         self._owner = owner
 
     def __get__(self, instance: Any, owner: type | None = None) -> Any:
-        getters = {each.name: property(itemgetter(at)) for at, each in enumerate(self._fields)}
-        by_name = type(f"{self._owner.__name__}Attributes", (tuple,), getters)
-        self._owner.__attrs_attrs__ = attributes = by_name(map(_as_attribute, self._fields))
+        getters = {
+            each.name: property(itemgetter(index)) for index, each in enumerate(self._fields)
+        }
+        attributes_type = type(f"{self._owner.__name__}Attributes", (tuple,), getters)
+        self._owner.__attrs_attrs__ = attributes = attributes_type(map(_as_attribute, self._fields))
         return attributes
 
 

@@ -73,20 +73,23 @@ class NoProgram(ProgramError):
 
 
 @cache
-def _argument_types(program: str, given: int) -> Any:
-    """Return the types of the first ``given`` arguments; the others may have defaults."""
+def _argument_types(program: str, count: int) -> Any:
+    """Return the types of the first ``count`` arguments; the others may have defaults."""
     function = _resolve_function(program)
     try:
         hints = get_type_hints(function, include_extras=True)
     except NameError:
         return tuple[Any, ...]
     code = function.__code__
-    names = code.co_varnames[: min(given, code.co_argcount)]
+    names = code.co_varnames[: min(count, code.co_argcount)]
     return GenericAlias(tuple, tuple(hints.get(name, Any) for name in names))
 
 
 def _argument_annotations(waiting: Any) -> Any:
-    """Return the annotations of the program's arguments, which give their sorts."""
+    """Return the annotations of the program's arguments, as one tuple type.
+
+    They say what each value stands for, such as a revision or a time.
+    """
     return _argument_types(waiting.program, len(waiting.arguments))
 
 
@@ -122,15 +125,17 @@ def program(function: Function) -> Function:
     Raises :class:`NoProgram` if it is not a top-level function or not a generator.
     """
     code = function.__code__
-    at = f"{code.co_filename}:{code.co_firstlineno}"
+    location = f"{code.co_filename}:{code.co_firstlineno}"
     if "." in function.__qualname__:
         raise NoProgram(
-            f"{at}: {function.__qualname__} is defined inside a function or class; move it to the "
+            f"{location}: {function.__qualname__} is defined "
+            f"inside a function or class; move it to the "
             "top level of its module, because states refer to it by name"
         )
     if not isgeneratorfunction(function):
         raise NoProgram(
-            f"{at}: {function.__name__} is not a generator; it must yield its requests, as in "
+            f"{location}: {function.__name__} is not a "
+            f"generator; it must yield its requests, as in "
             "`response = yield Get(...)`"
         )
     return function
@@ -161,20 +166,20 @@ def resume_program(
             f"{MAX_PROGRAM_REQUESTS:,} requests without returning; "
             "check for an infinite loop"
         )
-    running = _running.take(waiting)
-    if running is None:
-        running = _replay_program(waiting)
+    generator = _generator_cache.take(waiting)
+    if generator is None:
+        generator = _replay_program(waiting)
     answers = waiting.answers + (answer,)  # noqa: RUF005  (unpacking builds a list first)
-    return _advance_generator(waiting.program, waiting.arguments, answers, running, answer)
+    return _advance_generator(waiting.program, waiting.arguments, answers, generator, answer)
 
 
 def suspension_location(waiting: SuspendedProgram[Any, Any, Any]) -> str:
     """Return ``file:line`` of the innermost ``yield`` at which the program is suspended."""
-    running = _running.take(waiting)
-    if running is None:
-        running = _replay_program(waiting)
-    _running.keep(waiting, running)
-    inner: Any = running
+    generator = _generator_cache.take(waiting)
+    if generator is None:
+        generator = _replay_program(waiting)
+    _generator_cache.keep(waiting, generator)
+    inner: Any = generator
     while isinstance(inner.gi_yieldfrom, GeneratorType):
         inner = inner.gi_yieldfrom
     return f"{inner.gi_code.co_filename}:{inner.gi_frame.f_lineno}"
@@ -197,14 +202,14 @@ class _GeneratorCache:
         self, waiting: SuspendedProgram[Any, Any, Any], running: Generator[Any, Any, Any]
     ) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
-        kept, key = self._kept, id(waiting)
-        if len(kept) >= self._most:
-            del kept[next(iter(kept))]
+        entries, key = self._kept, id(waiting)
+        if len(entries) >= self._most:
+            del entries[next(iter(entries))]
         if type(waiting.asked) in IMMEDIATE_REQUEST_TYPES:
-            kept[key] = (waiting, running)
+            entries[key] = (waiting, running)
             return
         # The callback must run no Python code, because an interrupt raised there would be lost.
-        kept[key] = (ref(waiting, partial(kept.pop, key)), running)
+        entries[key] = (ref(waiting, partial(entries.pop, key)), running)
 
     def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
         """Remove and return the generator of this exact value, or None."""
@@ -216,7 +221,7 @@ class _GeneratorCache:
         self._kept.clear()
 
 
-_running = _GeneratorCache(_MAX_CACHED_GENERATORS)
+_generator_cache = _GeneratorCache(_MAX_CACHED_GENERATORS)
 
 
 @cache
@@ -242,64 +247,64 @@ def _resolve_function(name: str) -> Any:
 
 def _new_generator(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
     """Return a new generator of the program, not yet advanced."""
-    started = _resolve_function(name)(*arguments)
-    if not isinstance(started, GeneratorType):
+    generator = _resolve_function(name)(*arguments)
+    if not isinstance(generator, GeneratorType):
         raise NoProgram(
             f"{definition_location(name)}: {name.partition(':')[2]} "
             f"is not a generator; it must yield "
             "its requests, as in `response = yield Get(...)`"
         )
-    return started
+    return generator
 
 
 def _replay_program(waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any]:
     """Re-run a program with its recorded responses, and return the suspended generator."""
-    running = _new_generator(waiting.program, waiting.arguments)
+    generator = _new_generator(waiting.program, waiting.arguments)
     try:
-        asked = next(running)
+        request = next(generator)
         for answer in waiting.answers:
-            asked = running.send(answer)
+            request = generator.send(answer)
     except Exception as error:
         raise NoProgram(
-            f"{_describe_exception(running, error)}, but only "
+            f"{_describe_exception(generator, error)}, but only "
             f"when replayed with the same responses; it must "
             "be deterministic"
         ) from error
-    if asked != waiting.asked:
-        code = running.gi_code  # type: ignore[attr-defined]
+    if request != waiting.asked:
+        code = generator.gi_code  # type: ignore[attr-defined]
         raise NoProgram(
             f"{code.co_filename}:{code.co_firstlineno}: {waiting.program} "
-            f"is not deterministic: it yielded {waiting.asked!r}, but yields {asked!r} when "
+            f"is not deterministic: it yielded {waiting.asked!r}, but yields {request!r} when "
             "replayed; it must depend only on its arguments and responses"
         )
-    return running
+    return generator
 
 
 def _advance_generator(
     name: str,
     arguments: tuple[Any, ...],
     answers: tuple[Any, ...],
-    running: Generator[Any, Any, Any],
+    generator: Generator[Any, Any, Any],
     answer: Any,
 ) -> SuspendedProgram[Any, Any, Any] | FinishedProgram[Any]:
     try:
-        asked = running.send(answer)
+        request = generator.send(answer)
     except StopIteration as end:
         return FinishedProgram(end.value)
     except Exception as error:
-        raise ProgramError(_describe_exception(running, error)) from error
-    waiting: SuspendedProgram[Any, Any, Any] = SuspendedProgram(name, arguments, answers, asked)
-    _running.keep(waiting, running)
+        raise ProgramError(_describe_exception(generator, error)) from error
+    waiting: SuspendedProgram[Any, Any, Any] = SuspendedProgram(name, arguments, answers, request)
+    _generator_cache.keep(waiting, generator)
     return waiting
 
 
-def _describe_exception(running: Generator[Any, Any, Any], error: Exception) -> str:
+def _describe_exception(generator: Generator[Any, Any, Any], error: Exception) -> str:
     """Describe an exception with the line of the program that raised it."""
     from wavetank.model.api.field_hints import add_field_hint  # most runs never need the schema
 
     add_field_hint(error)
-    code = running.gi_code  # type: ignore[attr-defined]
+    code = generator.gi_code  # type: ignore[attr-defined]
     frames = traceback.extract_tb(error.__traceback__)
-    own = [frame for frame in frames if frame.filename == code.co_filename] or frames
-    what = f"{code.co_name} raises {type(error).__name__}: {error}"
-    return f"{own[-1].filename}:{own[-1].lineno}: {what}"
+    program_frames = [frame for frame in frames if frame.filename == code.co_filename] or frames
+    message = f"{code.co_name} raises {type(error).__name__}: {error}"
+    return f"{program_frames[-1].filename}:{program_frames[-1].lineno}: {message}"

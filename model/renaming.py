@@ -1,7 +1,8 @@
 """Renaming for symmetry reduction: replaces terms, UIDs or member ids throughout a value.
 
-As in ``model/canonical.py``, sorts are read from the annotations, and values without a sort are
-unchanged. Map keys and sorted sets (``semantic_types.Ascending``) are re-sorted by their new names.
+A *sort* is a semantic type in an annotation, such as ``Uid`` (``semantic_types.py``). As in
+``model/canonical.py``, sorts are read from the annotations, and values without a sort are
+unchanged. Map keys and sorted sets (``Ascending``) are re-sorted by their new names.
 """
 
 from __future__ import annotations
@@ -72,9 +73,9 @@ def permutation_renaming(
     """Return the renaming that applies the given permutation of ids for each symmetry."""
     renaming: dict[TypeHint, RenameFunction] = {}
     by_sort: dict[TypeHint, dict[Any, Any]] = {}
-    for symmetry, things in exchanges:
+    for symmetry, permutation in exchanges:
         renaming |= symmetry.tidy(start)
-        for old, new in things.items():
+        for old, new in permutation.items():
             pairs = zip(old, new, strict=False) if isinstance(old, tuple) else [(old, new)]
             by_sort.setdefault(symmetry.sort, {}).update(pairs)
     return renaming | {sort: _make_id_replacer(sort, names) for sort, names in by_sort.items()}
@@ -83,8 +84,8 @@ def permutation_renaming(
 def _make_id_replacer(sort: TypeHint, names: Mapping[Any, Any]) -> RenameFunction:
     if sort is not str:
         return lambda name: names.get(name, name)
-    words = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-    return partial(re.compile(rf"\b(?:{words})\b").sub, lambda found: names[found[0]])
+    alternatives = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    return partial(re.compile(rf"\b(?:{alternatives})\b").sub, lambda match: names[match[0]])
 
 
 def apply_renaming(value: T, renaming: Renaming, hint: TypeHint = Any) -> T:
@@ -108,15 +109,15 @@ class Renamer:
         by_class: dict[type, RenameFunction | None] = {}
 
         def walk(value: Any) -> Any:
-            kind = type(value)
-            if kind not in by_class:
-                by_class[kind] = self._change(kind, hint)
-            change = by_class[kind]
+            cls = type(value)
+            if cls not in by_class:
+                by_class[cls] = self._renamer_for_class(cls, hint)
+            change = by_class[cls]
             return value if change is None else change(value)
 
         return self._walks.setdefault(hint, walk)
 
-    def _change(self, kind: Any, hint: TypeHint) -> RenameFunction | None:
+    def _renamer_for_class(self, kind: Any, hint: TypeHint) -> RenameFunction | None:
         """Return the renaming function for a class and annotation, or None if none applies."""
         if kind is frozenset:
             element = self._walk(next(iter(get_args(hint)), Any))
@@ -127,27 +128,32 @@ class Renamer:
                     sort = newtype_base(sort)
                 return self._renaming.get(sort)
             case ObjectFields(of, derived):
-                return _memoize_by_identity(self._of_fields(kind, (*of, *derived)))
-            case SequenceItems(each, ascending):
-                item = self._walk(each)
+                return _memoize_by_identity(self._renamer_for_fields(kind, (*of, *derived)))
+            case SequenceItems(item_hint, ascending):
+                rename_item = self._walk(item_hint)
                 order: RenameFunction = sorted if ascending else list
-                return lambda value: value and _rebuild_if_changed(value, order(map(item, value)))
+                return lambda value: (
+                    value and _rebuild_if_changed(value, order(map(rename_item, value)))
+                )
             case TuplePositions(hints):
-                walks = [self._walk(each) for each in hints]
+                walks = [self._walk(item_hint) for item_hint in hints]
                 return lambda value: _rebuild_if_changed(
                     value, [w(v) for w, v in zip(walks, value, strict=True)]
                 )
             case MappingEntries(keys, values):
-                key, held = self._walk(keys), self._walk(values)
+                rename_key, rename_value = self._walk(keys), self._walk(values)
                 return _memoize_by_identity(
-                    lambda of: of and kind({key(k): held(v) for k, v in of.items()})
+                    lambda of: of and kind({rename_key(k): rename_value(v) for k, v in of.items()})
                 )
 
-    def _of_fields(self, kind: type, fields: Sequence[tuple[str, TypeHint]]) -> RenameFunction:
+    def _renamer_for_fields(
+        self, cls: type, fields: Sequence[tuple[str, TypeHint]]
+    ) -> RenameFunction:
         walks = [
-            (name, of if isinstance(of, DependentType) else self._walk(of)) for name, of in fields
+            (name, field_hint if isinstance(field_hint, DependentType) else self._walk(field_hint))
+            for name, field_hint in fields
         ]
-        tidy = self._renaming.get(kind)
+        post_process = self._renaming.get(cls)
 
         def change(value: Any) -> Any:
             changes = {}
@@ -157,7 +163,7 @@ class Renamer:
                 if new is not old:
                     changes[name.lstrip("_")] = new
             value = evolve(value, **changes) if changes else value
-            return value if tidy is None else tidy(value)
+            return value if post_process is None else post_process(value)
 
         return change
 
@@ -169,12 +175,12 @@ def _rebuild_if_changed(value: Any, items: list[Any]) -> Any:
 def _memoize_by_identity(change: RenameFunction) -> RenameFunction:
     memo: dict[int, tuple[Any, Any]] = {}
 
-    def changing(value: Any) -> Any:
-        known = memo.get(id(value))
-        if known is None:
+    def memoized(value: Any) -> Any:
+        cached = memo.get(id(value))
+        if cached is None:
             if len(memo) > _MAX_CACHED:
                 memo.clear()
-            known = memo[id(value)] = value, change(value)
-        return known[1]
+            cached = memo[id(value)] = value, change(value)
+        return cached[1]
 
-    return changing
+    return memoized

@@ -1,4 +1,6 @@
-"""The structure of model values (fields, items and their sorts), read from type annotations.
+"""The structure of model values (fields, items and their sorts), read from annotations.
+
+A *sort* is a semantic type such as ``Term`` or ``Revision`` (``semantic_types.py``).
 
 This module reads only annotations. A field's annotation takes precedence over the value's own
 class: only the field says that an int is a Raft term. If a field is annotated with ``Any`` or a
@@ -101,19 +103,19 @@ def structure_of(kind: type, hint: TypeHint = Any) -> Structure:
     annotation = _select_union_member(kind, hint)
     base = newtype_base(annotation)
     if base is not None:
-        inside = structure_of(kind, base)
-        if isinstance(inside, SequenceItems) and ASCENDING in typing.get_args(annotation):
-            return SequenceItems(inside.each, ascending=True)
-        return Leaf(annotation) if isinstance(inside, Leaf) else inside
+        base_structure = structure_of(kind, base)
+        if isinstance(base_structure, SequenceItems) and ASCENDING in typing.get_args(annotation):
+            return SequenceItems(base_structure.each, ascending=True)
+        return Leaf(annotation) if isinstance(base_structure, Leaf) else base_structure
     if attrs.has(kind):
         return _annotated_fields(kind, annotation)
-    inner = typing.get_args(annotation)
+    type_args = typing.get_args(annotation)
     if issubclass(kind, Mapping):
-        return MappingEntries(*inner) if len(inner) == 2 else MappingEntries(Any, Any)
+        return MappingEntries(*type_args) if len(type_args) == 2 else MappingEntries(Any, Any)
     if issubclass(kind, (tuple, FrozenList)):
-        if len(inner) == 1 or inner[1:] == (Ellipsis,):
-            return SequenceItems(inner[0])
-        return TuplePositions(inner) if inner else SequenceItems(Any)
+        if len(type_args) == 1 or type_args[1:] == (Ellipsis,):
+            return SequenceItems(type_args[0])
+        return TuplePositions(type_args) if type_args else SequenceItems(Any)
     if kind is str:
         return Leaf(str)
     if issubclass(kind, (frozenset, *_SCALAR_TYPES)):
@@ -161,19 +163,19 @@ def _annotated_fields(kind: Any, hint: TypeHint) -> ObjectFields:
     type_arguments = dict(
         zip(getattr(kind, "__parameters__", ()), typing.get_args(hint), strict=False)
     )
-    value, derived = [], []
+    value_fields, derived = [], []
     for field in attrs.fields(kind):
         compute_hint = field.metadata.get(TYPE_METADATA_KEY)
-        inner = (
+        field_hint = (
             _substitute_type_args(annotations.get(field.name, Any), type_arguments)
             if compute_hint is None
             else DependentType(compute_hint)
         )
         if not field.metadata.get("digest", True) and field.init:
-            derived.append((field.name, inner))
+            derived.append((field.name, field_hint))
         elif field.eq:
-            value.append((field.name, inner))
-    return ObjectFields(tuple(value), tuple(derived))
+            value_fields.append((field.name, field_hint))
+    return ObjectFields(tuple(value_fields), tuple(derived))
 
 
 def _substitute_type_args(hint: TypeHint, type_arguments: Mapping[Any, TypeHint]) -> TypeHint:

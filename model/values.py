@@ -55,7 +55,9 @@ def _frozen(cls: Any = None, /, **options: Any) -> Any:
 
 def _declare_under_stored_names(cls: Any, stored: Mapping[str, str]) -> None:
     """Turn ``present: T = default`` into ``stored: T = field(default, alias="present")``."""
-    cls.__annotations__ = {stored.get(name, name): it for name, it in cls.__annotations__.items()}
+    cls.__annotations__ = {
+        stored.get(name, name): annotation for name, annotation in cls.__annotations__.items()
+    }
     for name, stored_name in stored.items():
         declared = vars(cls).get(name, attrs.NOTHING)
         if name in vars(cls):
@@ -126,6 +128,7 @@ def _frozen_without_methods(cls: Any) -> Any:
 
     def hide(_: type, fields: list[Any]) -> list[Any]:
         has_default = [each.default is not attrs.NOTHING for each in fields]
+        # Required fields must precede those with a default.
         is_valid = has_default == sorted(has_default)
         if (
             not is_valid
@@ -343,11 +346,11 @@ def _method_from_template(
 ) -> Any:
     """Return the template's function for these field names, with ``scope`` as its globals."""
     code = _compile_template(source, len(names), *options)
-    real = {f"_{n}": name for n, name in enumerate(names)}
-    local = real | {f"_{n}": name for n, name in enumerate(parameters)}
+    field_names = {f"_{n}": name for n, name in enumerate(names)}
+    local_names = field_names | {f"_{n}": name for n, name in enumerate(parameters)}
     code = code.replace(
-        co_names=tuple([real.get(each, each) for each in code.co_names]),
-        co_varnames=tuple([local.get(each, each) for each in code.co_varnames]),
+        co_names=tuple([field_names.get(each, each) for each in code.co_names]),
+        co_varnames=tuple([local_names.get(each, each) for each in code.co_varnames]),
         co_qualname=f"{cls.__qualname__}.{code.co_name}",
     )
     return FunctionType(code, scope)

@@ -29,12 +29,12 @@ MAX_ELECTION_ROUNDS = 12
 
 @frozen
 class FairTimeTracker:
-    """What a run's history adds to its state, to decide which time is fair.
+    """The facts about a run's past that are needed to decide which time is fair.
 
-    - ``held``: the repairs of the faults that are in place.
+    - ``held``: the repair actions (restart, heal) that would end the faults now in place.
     - ``unready``: the key and UID of each pod whose probe a fault has made fail.
-    - ``polls_in``: the seconds until every poll has run since the last change; None if no time has
-      passed since that change.
+    - ``polls_in``: the seconds until every periodic poll (see ``timers.py``) has run since the last
+      change; None if no time has passed since that change.
     """
 
     held: frozenset[Action] = frozenset()
@@ -42,14 +42,22 @@ class FairTimeTracker:
     polls_in: int | None = None
 
     def after(self, model: Model[Any], before: Any, action: Action, after: Any) -> FairTimeTracker:
-        """Return the value after one small step."""
-        was, plane, row = control_plane_of(before), control_plane_of(after), model.rule_of(action)
-        held, unready, polls_in = self.held, self.unready, self.polls_in
-        is_fault = row is not None and bool(row.fault)
-        if is_fault or held:
+        """Return the tracker updated for one small (atomic) step."""
+        old_plane, plane, rule = (
+            control_plane_of(before),
+            control_plane_of(after),
+            model.rule_of(action),
+        )
+        withheld, unready, polls_in = self.held, self.unready, self.polls_in
+        is_fault = rule is not None and bool(rule.fault)
+        if is_fault or withheld:
             repairs = frozenset(all_repairs(model, after))
-            new = repairs.difference(all_repairs(model, before)) if is_fault else frozenset()
-            held = held & repairs | new
+            new_repairs = (
+                repairs.difference(all_repairs(model, before)) if is_fault else frozenset()
+            )
+            # Keep the repairs that are still outstanding, and add those that this fault makes
+            # necessary.
+            withheld = withheld & repairs | new_repairs
         if isinstance(action, LoseReadiness):
             unready |= {(action.pod, uid_of_pod(plane, action.pod))}
         elif unready:
@@ -60,29 +68,40 @@ class FairTimeTracker:
             )
         if (
             is_fault
-            or held != self.held
-            or (polls_in is not None and has_cluster_changed(was, plane))
+            or withheld != self.held
+            or (polls_in is not None and has_cluster_changed(old_plane, plane))
         ):
             polls_in = None
-        elif plane.clock > was.clock:
-            polls_in = max(self._polls_in(was) - (plane.clock - was.clock), 0)
-        value = evolve(self, held=held, unready=unready, polls_in=polls_in)
-        return self if value == self else value
+        elif plane.clock > old_plane.clock:
+            polls_in = max(
+                self._seconds_until_polled(old_plane) - (plane.clock - old_plane.clock), 0
+            )
+        updated = evolve(self, held=withheld, unready=unready, polls_in=polls_in)
+        return self if updated == self else updated
 
     def fair_seconds(self, model: Model[Any], before: Any, after: Any) -> int:
         """Return how many of the seconds that pass in one small step are fair."""
-        was = control_plane_of(before)
-        seconds = control_plane_of(after).clock - was.clock
+        old_plane = control_plane_of(before)
+        seconds = control_plane_of(after).clock - old_plane.clock
         if not seconds or not self._is_idle(model, before):
             return 0
-        waits = pending_timer_delays(was) if self._polls_in(was) else seconds_until_timers(was)
-        return min((seconds, *waits[:1]))
+        # Time is fair up to the next timer. Polls count as timers only until each has run once.
+        timer_delays = (
+            pending_timer_delays(old_plane)
+            if self._seconds_until_polled(old_plane)
+            else seconds_until_timers(old_plane)
+        )
+        return min((seconds, *timer_delays[:1]))
 
-    def _polls_in(self, plane: ControlPlane) -> int:
+    def _seconds_until_polled(self, plane: ControlPlane) -> int:
         return seconds_until_all_polled(plane) if self.polls_in is None else self.polls_in
 
     def _is_idle(self, model: Model[Any], state: Any) -> bool:
-        """Try a fair round without time and without the repairs; return whether it only retries."""
+        """Return whether no healthy component has work, other than retrying a failing request.
+
+        This is found by a trial round of the fair schedule, in which no time passes and no fault is
+        repaired.
+        """
         start = control_plane_of(state)
         withheld = self.held | {BecomeReady(key) for key, _ in self.unready}
         for _ in range(MAX_ELECTION_ROUNDS):
@@ -93,6 +112,7 @@ class FairTimeTracker:
                     state = model.step(state, action).state
                     if not is_retry_only_step(start, state):
                         return False
+            # One round is enough, unless a replicated etcd still has to elect a leader.
             if control_plane_of(state) is state or state.leader() is not None:
                 break
         end = control_plane_of(state)
@@ -114,6 +134,6 @@ def is_retry_only_step(before: Any, after: Any) -> bool:
 
 
 def _is_retrying(start: ControlPlane, end: ControlPlane, name: Any) -> bool:
-    """Return whether a process that has had its turns is left with work, as it was before."""
-    was, now = start.processes[name], end.processes[name]
-    return was.up == now.up and bool(now.queue or now.running)
+    """Return whether a process still has work after the trial round, and is still up or down."""
+    old, new = start.processes[name], end.processes[name]
+    return old.up == new.up and bool(new.queue or new.running)

@@ -26,7 +26,7 @@ def control_plane_repairs(plane: ControlPlane) -> list[Action]:
     return [
         *map(HealNode, plane.cut),
         *map(ResumeServer, plane.stalled),
-        *(RestartServer(name) for name, each in plane.servers.items() if each.cache is None),
+        *(RestartServer(name) for name, server in plane.servers.items() if server.cache is None),
         *(Restart(name) for name in plane.names if not plane.processes[name].up),
     ]
 
@@ -44,6 +44,9 @@ def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
 
 
 def uid_of_pod(plane: ControlPlane, key: str) -> str:
-    """Return a pod's UID, or "" if it is gone. A failing probe does not affect its successor."""
+    """Return a pod's UID, or "" if it is gone.
+
+    The UID is needed because a failing probe does not affect a later pod of the same name.
+    """
     pod = plane.object("Pod", key)
     return "" if pod is None else str(pod.metadata.uid)

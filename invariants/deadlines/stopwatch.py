@@ -27,14 +27,21 @@ _FAIR_TIME_KEY = "fair time"
 
 @frozen
 class PendingViolation:
-    """An invariant has been false ``since`` that time, for ``seconds`` of fair time."""
+    """An invariant that is false, and whose deadline is being timed.
+
+    - ``since``: the time at which it became false.
+    - ``seconds``: the fair time (see ``fair_time.py``) that has passed since then.
+    """
 
     since: int
     seconds: int = 0
 
 
 class DeadlineTracker:
-    """The deadlines of one checker. ``view`` returns what an invariant reads of a state."""
+    """Withholds the evidence of each invariant with a deadline until it is overdue.
+
+    ``view`` returns the part of a state that an invariant reads.
+    """
 
     def __init__(
         self,
@@ -49,6 +56,7 @@ class DeadlineTracker:
         self, monitors: NamedValues, ghosts: NamedValues, state: Any, evidence: EvidenceList
     ) -> NamedValues:
         """Like :meth:`read`, for the initial state."""
+        # No time has passed yet: `int` serves as a function that returns 0.
         return self._update(
             monitors.set(_FAIR_TIME_KEY, FairTimeTracker()), ghosts, state, evidence, int
         )
@@ -62,20 +70,29 @@ class DeadlineTracker:
     ) -> NamedValues:
         """Return the monitors after a small step, and keep only overdue ``evidence``."""
         before, action, after = step
-        time = monitors.get(_FAIR_TIME_KEY)
-        if not isinstance(time, FairTimeTracker):  # the run began with another checker
-            time = FairTimeTracker()
-        if (following := time.after(self._model, before, action, after)) is not time:
-            monitors = monitors.set(_FAIR_TIME_KEY, following)
+        tracker = monitors.get(_FAIR_TIME_KEY)
+        if not isinstance(tracker, FairTimeTracker):  # the run began with another checker
+            tracker = FairTimeTracker()
+        if (updated := tracker.after(self._model, before, action, after)) is not tracker:
+            monitors = monitors.set(_FAIR_TIME_KEY, updated)
         return self._update(
-            monitors, ghosts, after, evidence, lambda: time.fair_seconds(self._model, before, after)
+            monitors,
+            ghosts,
+            after,
+            evidence,
+            lambda: tracker.fair_seconds(self._model, before, after),
         )
 
     def last_deadline(self, monitors: NamedValues) -> int:
-        """Return when every invariant that is false now is overdue, if time is fair; else 0."""
+        """Return the time by which all pending violations are overdue, or 0 if there are none.
+
+        This assumes that all time until then is fair.
+        """
         timings = ((monitors.get(inv.name), limit) for inv, limit in self._limits.items())
         ends = (
-            each.since + limit + 1 for each, limit in timings if isinstance(each, PendingViolation)
+            timing.since + limit + 1
+            for timing, limit in timings
+            if isinstance(timing, PendingViolation)
         )
         return max(ends, default=0)
 
@@ -87,24 +104,34 @@ class DeadlineTracker:
         evidence: EvidenceList,
         fair_seconds: Callable[[], int],
     ) -> NamedValues:
-        timed = [each for each in evidence if each[0] in self._limits]
-        if timed:
+        """Start, advance or clear the timing of each invariant, and return the new monitors.
+
+        ``evidence`` is changed in place: that of a timed invariant stays only if it is overdue. A
+        violation that a trigger (a recorded, known cause) excuses is not timed.
+        """
+        timed_evidence = [each for each in evidence if each[0] in self._limits]
+        if timed_evidence:
             evidence[:] = [each for each in evidence if each[0] not in self._limits]
-        passed: int | None = None
+        elapsed: int | None = None
         for inv, limit in self._limits.items():
             timing = monitors.get(inv.name)
-            own = [each for each in timed if each[0] is inv]
-            if timing is not None and not own:  # true, or not evaluated because nothing changed
-                evaluate_whole_view(inv, self._view(inv, state), ghosts, own)
-            if not unexcused_evidence(own, ghosts):
+            own_evidence = [each for each in timed_evidence if each[0] is inv]
+            if (
+                timing is not None and not own_evidence
+            ):  # true, or not evaluated because nothing changed
+                evaluate_whole_view(inv, self._view(inv, state), ghosts, own_evidence)
+            if not unexcused_evidence(own_evidence, ghosts):
                 monitors = monitors if timing is None else monitors.discard(inv.name)
             elif not isinstance(timing, PendingViolation):
                 monitors = monitors.set(inv.name, PendingViolation(control_plane_of(state).clock))
             else:
-                passed = fair_seconds() if passed is None else passed
-                seconds = timing.seconds + passed
-                if passed:
+                elapsed = fair_seconds() if elapsed is None else elapsed
+                seconds = timing.seconds + elapsed
+                if elapsed:
                     monitors = monitors.set(inv.name, PendingViolation(timing.since, seconds))
                 if seconds > limit:
-                    evidence += [*own, (inv, f"false for {seconds} s, and the limit is {limit} s")]
+                    evidence += [
+                        *own_evidence,
+                        (inv, f"false for {seconds} s, and the limit is {limit} s"),
+                    ]
         return monitors

@@ -49,12 +49,12 @@ def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
 
 def seconds_until_all_polled(plane: ControlPlane) -> int:
     """Return the seconds until every poll has run once more."""
-    waits = (
-        wait
-        for wait, process, key in _pending_timers(plane)
+    delays = (
+        delay
+        for delay, process, key in _pending_timers(plane)
         if _is_polling_timer(plane, process, key)
     )
-    return max(waits, default=0)
+    return max(delays, default=0)
 
 
 def seconds_until_timers(plane: ControlPlane) -> tuple[int, ...]:
@@ -62,24 +62,26 @@ def seconds_until_timers(plane: ControlPlane) -> tuple[int, ...]:
 
     This is valid only if every poll has run since the last change.
     """
-    waits: set[int] = set()
+    delays: set[int] = set()
     processes = {}
     for name, process in plane.processes.items():
-        kept = tuple(
-            each for each in process.later if not _is_polling_timer(plane, process, each[1])
+        # `later` holds the timers of a process, as (due time, work queue key).
+        non_polling = tuple(
+            timer for timer in process.later if not _is_polling_timer(plane, process, timer[1])
         )
-        if len(kept) < len(process.later):
-            processes[name] = evolve(process, later=kept)
+        if len(non_polling) < len(process.later):
+            processes[name] = evolve(process, later=non_polling)
             if isinstance(process.memory, node_lifecycle.NodeLifecycleMemory):
-                waits.update(_node_monitor_delays(plane, process))
-    waits.update(pending_timer_delays(evolve(plane, processes=plane.processes.update(processes))))
-    return tuple(sorted(waits))
+                delays.update(_node_monitor_delays(plane, process))
+    delays.update(pending_timer_delays(evolve(plane, processes=plane.processes.update(processes))))
+    return tuple(sorted(delays))
 
 
 def _pending_timers(plane: ControlPlane) -> Iterator[tuple[int, Process, Hashable]]:
+    """Yield each timer as (seconds until it fires, its process, its work queue key)."""
     for process in plane.processes.values():
-        for when, key in process.later:
-            yield when - plane.now(process), process, key
+        for due_time, key in process.later:
+            yield due_time - plane.now(process), process, key
 
 
 def _is_polling_timer(plane: ControlPlane, process: Process, key: Hashable) -> bool:
@@ -103,15 +105,17 @@ def _may_have_node_pressure(plane: ControlPlane) -> bool:
 def _node_monitor_delays(plane: ControlPlane, monitor: Process) -> Iterator[int]:
     """Yield the seconds until each run of the node monitor that can act on a node or a pod."""
     now, view = plane.now(monitor), plane.view(NODE_LIFECYCLE_CONTROLLER)
-    first = min(when for when, key in monitor.later if key == MONITOR_QUEUE_KEY)
-    for moment in _node_deadlines(plane, view, monitor.memory):
-        polls = max(-((first - moment) // NODE_MONITOR_PERIOD), 0)
-        yield first + polls * NODE_MONITOR_PERIOD - now
+    next_run = min(due_time for due_time, key in monitor.later if key == MONITOR_QUEUE_KEY)
+    for deadline in _node_deadlines(plane, view, monitor.memory):
+        # Ceiling division: the periods from the next run to the first run at or after the deadline.
+        periods = max(-((next_run - deadline) // NODE_MONITOR_PERIOD), 0)
+        yield next_run + periods * NODE_MONITOR_PERIOD - now
 
 
 def _node_deadlines(
     plane: ControlPlane, view: View, memory: node_lifecycle.NodeLifecycleMemory
 ) -> Iterator[int]:
+    """Yield each time from which the node monitor may evict a pod or act on a node."""
     for eviction in memory.evictions.values():
         yield eviction.since + eviction.after
     for node in view.list(Node):
@@ -124,6 +128,7 @@ def _node_deadlines(
         if node_lifecycle.ready_condition_status(node) in node_lifecycle.TAINT_KEY_BY_READY_STATUS:
             if not is_tainted and not memory.cut_off:
                 yield view.now  # it waits for its zone's rate limiter
+        # `heard` has the last heartbeat that the monitor observed for each node.
         elif name not in memory.heard:
             yield view.now
         elif not _is_heartbeat_current(plane, view, name):

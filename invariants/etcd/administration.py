@@ -29,21 +29,25 @@ def etcd_removed_member_never_rejoins(
     before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """The store and Raft list the same voters and learners, and none has a removed member's ID."""
-    for seen in observed if after.group.config.changes else ():
-        listed, node = seen.store.membership, after.group.running(seen.server)
-        for member in listed.removed:
-            if member in listed.peers:
+    # Skipped if this configuration allows no membership changes.
+    for executed in observed if after.group.config.changes else ():
+        membership, node = executed.store.membership, after.group.running(executed.server)
+        for member in membership.removed:
+            if member in membership.peers:
                 yield (
-                    f"{seen.sentence()}: member {member} was removed from the cluster, but is in "
+                    f"{executed.sentence()}: member {member} "
+                    f"was removed from the cluster, but is in "
                     "the member list again"
                 )
         raft_members = {i: i in node.configuration.learners for i in node.configuration.members()}
+        # With a snapshot pending, Raft already has the snapshot's members and the store does not.
         is_comparable = node.unstable.snapshot is None
         if is_comparable and raft_members != {
-            i: peer.is_learner for i, peer in listed.peers.items()
+            i: peer.is_learner for i, peer in membership.peers.items()
         }:
             yield (
-                f"{seen.sentence()}: the store's member list differs from the Raft configuration "
+                f"{executed.sentence()}: the store's member "
+                f"list differs from the Raft configuration "
                 f"({node.configuration.sentence()})"
             )
 
@@ -53,26 +57,28 @@ def etcd_learner_serves_only_serializable_reads(
     before: EtcdState, action: Action, after: EtcdState, observed: tuple[Returned, ...]
 ) -> Iterator[str]:
     """A learner serves only status requests and serializable reads, and rejects all others."""
-    for seen in observed:
-        server, call = after.server(seen.server), seen.request
-        peer = None if server is None else server.store.membership.peers.get(seen.server)
+    for returned in observed:
+        server, call = after.server(returned.server), returned.request
+        peer = None if server is None else server.store.membership.peers.get(returned.server)
         if (
             peer
             and peer.is_learner
-            and not isinstance(seen.result, Refused | StatusReply)
+            and not isinstance(returned.result, Refused | StatusReply)
             and not call.is_serializable
         ):
             yield (
-                f"{seen.sentence()}, but member {seen.server} is a learner and may serve only "
+                f"{returned.sentence()}, but member "
+                f"{returned.server} is a learner and may serve only "
                 "status requests and serializable reads"
             )
 
 
-def _events_written(seen: Executed, before: EtcdState) -> tuple[Event, ...]:
-    server = before.server(seen.server)
+def _events_written(executed: Executed, before: EtcdState) -> tuple[Event, ...]:
+    """Return the events that applying this request added to the server's store."""
+    server = before.server(executed.server)
     if server is None or server.received:  # events from a snapshot are not this call's
         return ()
-    return seen.store.events_after(server.store.revision)
+    return executed.store.events_after(server.store.revision)
 
 
 @transition("etcd", source="etcd documentation: space quota; authentication", sees=(Executed,))
@@ -80,27 +86,27 @@ def etcd_writes_respect_alarms_and_permissions(
     before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """No key is put while an alarm is active, and with auth enabled only permitted users write."""
-    for seen in observed:
-        store, call = seen.store, seen.request
+    for executed in observed:
+        store, call = executed.store, executed.request
         if not store.alarms and not store.auth.enabled:
-            if was_rejected_early(seen.result):
+            if was_rejected_early(executed.result):
                 yield (
-                    f"{seen.sentence()}: the request was rejected "
-                    f"({describe_reply(seen.result)}), although no alarm is active and auth is "
+                    f"{executed.sentence()}: the request was rejected "
+                    f"({describe_reply(executed.result)}), although no alarm is active and auth is "
                     "disabled"
                 )
             continue
-        for event in _events_written(seen, before):
+        for event in _events_written(executed, before):
             if store.alarms and event.kind == "put":
                 yield (
-                    f"{seen.sentence()}: key {event.key} was written while alarm "
+                    f"{executed.sentence()}: key {event.key} was written while alarm "
                     f"{store.alarms[0][1]} is active"
                 )
             if call.client != INTERNAL_CLIENT_NAME and not _may_write(
                 store.auth, call.user, event.key
             ):
                 yield (
-                    f"{seen.sentence()}: key {event.key} was written, but user "
+                    f"{executed.sentence()}: key {event.key} was written, but user "
                     f"{call.user or '(anonymous)'} has no write permission for it"
                 )
 
@@ -116,22 +122,24 @@ def _may_write(auth: AuthStore, user: str, key: str) -> bool:
 
 
 HashesByRange = FrozenMap[tuple[int, int], int]
+"""The first hash returned for each (revision, compact revision)."""
 
 
 @history("etcd", source="etcd documentation: data corruption", start=FrozenMap(), sees=(Returned,))
 def etcd_members_return_same_hashkv(
-    hashes: HashesByRange, seen: Returned
+    hashes: HashesByRange, returned: Returned
 ) -> Generator[str, None, HashesByRange]:
     """All members return the same HashKV for the same revision and compact revision."""
-    request, reply = seen.request.request, seen.result
+    request, reply = returned.request.request, returned.result
     if not isinstance(reply, HashKVReply) or not isinstance(request, HashKV):
         return hashes
-    span = (request.revision or reply.revision, reply.compact_revision)
-    if hashes.get(span, reply.hash) == reply.hash:
-        return hashes.set(span, reply.hash)
+    revisions = (request.revision or reply.revision, reply.compact_revision)
+    if hashes.get(revisions, reply.hash) == reply.hash:
+        return hashes.set(revisions, reply.hash)
     yield (
-        f"HashKV at revision {span[0]} is {reply.hash:08x} on server {seen.server}, but an "
-        f"earlier response for that revision was {hashes[span]:08x}"
+        f"HashKV at revision {revisions[0]} is "
+        f"{reply.hash:08x} on server {returned.server}, but an "
+        f"earlier response for that revision was {hashes[revisions]:08x}"
     )
     return hashes
 
@@ -159,6 +167,7 @@ def etcd_snapshot_on_disk_not_yet_opened(state: EtcdState) -> bool:
 def etcd_compaction_running_with_newest_tombstone(state: EtcdState) -> bool:
     """A compaction still has records to delete, and the newest record is a tombstone."""
     return any(
+        # `garbage` holds the records that the compaction has yet to delete.
         server.file.garbage
         and server.store.revision == server.store.compact_revision
         and all(event.kind == "delete" for event in server.store.history)

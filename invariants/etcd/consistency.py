@@ -43,7 +43,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Restarted
 from wavetank.model.semantic_types import MemberId
 
-_REVISION_PRESERVING = Compact | LeaseRequest
+_REVISION_PRESERVING_REQUESTS = Compact | LeaseRequest
 
 
 def _can_linearize_later(state: Any, request: Any, result: Any) -> bool:
@@ -53,7 +53,9 @@ def _can_linearize_later(state: Any, request: Any, result: Any) -> bool:
     come next. Compactions, lease requests and rejected requests do not advance the revision, so
     several of them can occur at one revision.
     """
-    keeps_revision = isinstance(request, _REVISION_PRESERVING) or isinstance(result, Refused)
+    keeps_revision = isinstance(request, _REVISION_PRESERVING_REQUESTS) or isinstance(
+        result, Refused
+    )
     return bool(state.revision < result.revision + keeps_revision)
 
 
@@ -69,10 +71,10 @@ def most_applied_server(state: EtcdState) -> Server:
 
 @ghost("etcd", start=initial_key_space, sees=(Invoked,))
 def what_there_was_at_first(
-    origin: KeySpace, before: EtcdState, seen: Invoked, after: EtcdState
+    initial: KeySpace, before: EtcdState, invoked: Invoked, after: EtcdState
 ) -> KeySpace:
     """The state of the atomic store before the first request."""
-    return origin
+    return initial
 
 
 @frozen
@@ -102,57 +104,69 @@ _REQUEST_OBSERVATIONS = (Invoked, Executed, Returned, GaveUp)
     ghosts=(what_there_was_at_first,),
 )
 def linearizable_reads_and_writes(
-    asked: LinearizabilityState | None,
-    seen: Invoked | Executed | Returned | GaveUp,
-    origin: KeySpace,
+    state: LinearizabilityState | None,
+    observation: Invoked | Executed | Returned | GaveUp,
+    initial: KeySpace,
 ) -> Generator[str, None, LinearizabilityState | None]:
     """Each read, write and transaction takes effect once, between its request and its response.
 
     A request without a response may take effect at any later time, or never. If it takes effect, a
     server has applied it.
     """
-    if asked is None:
-        if not isinstance(seen, Invoked):
+    if state is None:
+        if not isinstance(observation, Invoked):
             return None
-        asked = LinearizabilityState(LinearizationSet.of(origin))
-    if seen.request.is_serializable or not isinstance(seen.request.request, SPECIFIED_REQUESTS):
-        return asked
-    known, request_id = asked.known, seen.request.id
-    if (
-        isinstance(seen, Executed)
-        and seen.request.client == INTERNAL_CLIENT_NAME
-        and seen.index > asked.own_index
+        state = LinearizabilityState(LinearizationSet.of(initial))
+    if observation.request.is_serializable or not isinstance(
+        observation.request.request, SPECIFIED_REQUESTS
     ):
-        with_internal = asked.given_up.set(request_id, seen.request)
-        asked = evolve(asked, given_up=with_internal, own_index=seen.index)
-    if isinstance(seen, Invoked):
-        return evolve(asked, known=record_invocation(known, request_id, seen.request.request))
-    if isinstance(seen, Executed):
-        if request_id in asked.given_up:
-            remaining = asked.given_up.discard(request_id)
-            asked = evolve(
-                asked,
-                known=record_invocation(known, request_id, seen.request.request),
+        return state
+    known, request_id = state.known, observation.request.id
+    if (
+        isinstance(observation, Executed)
+        and observation.request.client == INTERNAL_CLIENT_NAME
+        and observation.index > state.own_index
+    ):
+        # A server's own request, such as a lease expiry, has no invocation or response. Like an
+        # abandoned one, it takes effect when it is first applied.
+        with_internal = state.given_up.set(request_id, observation.request)
+        state = evolve(state, given_up=with_internal, own_index=observation.index)
+    if isinstance(observation, Invoked):
+        return evolve(
+            state, known=record_invocation(known, request_id, observation.request.request)
+        )
+    if isinstance(observation, Executed):
+        if request_id in state.given_up:
+            remaining = state.given_up.discard(request_id)
+            state = evolve(
+                state,
+                known=record_invocation(known, request_id, observation.request.request),
                 given_up=remaining,
             )
-            return (yield from _record_request_result(asked, seen, seen.result))
-        if request_id in known.open and request_id not in asked.executed:
-            return evolve(asked, executed=asked.executed.set(request_id, seen.result))
-        return asked
-    if isinstance(seen, GaveUp):
-        if request_id in asked.executed:
-            return (yield from _record_request_result(asked, seen, asked.executed[request_id]))
+            return (yield from _record_request_result(state, observation, observation.result))
+        if request_id in known.open and request_id not in state.executed:
+            return evolve(state, executed=state.executed.set(request_id, observation.result))
+        return state
+    if isinstance(observation, GaveUp):
+        if request_id in state.executed:
+            return (
+                yield from _record_request_result(state, observation, state.executed[request_id])
+            )
         known = record_no_effect(known, request_id)
+        # No linearization of the history is left.
         if not known.configurations:
             yield (
-                f"{seen.sentence()}; later responses depend on this request, but no server has "
+                f"{observation.sentence()}; later responses "
+                f"depend on this request, but no server has "
                 "applied it"
             )
             return None
-        if seen.request.is_read:
-            return evolve(asked, known=known)
-        return evolve(asked, known=known, given_up=asked.given_up.set(request_id, seen.request))
-    return (yield from _record_request_result(asked, seen, seen.result))
+        if observation.request.is_read:
+            return evolve(state, known=known)
+        return evolve(
+            state, known=known, given_up=state.given_up.set(request_id, observation.request)
+        )
+    return (yield from _record_request_result(state, observation, observation.result))
 
 
 def was_rejected_early(reply: Reply) -> bool:
@@ -161,25 +175,29 @@ def was_rejected_early(reply: Reply) -> bool:
 
 
 def _record_request_result(
-    state: LinearizabilityState, seen: Executed | GaveUp | Returned, result: Reply
+    state: LinearizabilityState, observation: Executed | GaveUp | Returned, result: Reply
 ) -> Generator[str, None, LinearizabilityState | None]:
     """Record that a request has taken effect with this result, and yield any violation."""
     known = state.known
+    # The remaining TTL can exceed the granted one by the second that a new leader adds.
     if isinstance(result, LeaseTimeToLiveReply) and 0 <= result.ttl <= result.granted_ttl + 1:
         result = evolve(result, ttl=result.granted_ttl)  # the specification has no clock
     if was_rejected_early(result):
-        after = record_no_effect(known, seen.request.id)
+        after = record_no_effect(known, observation.request.id)
     else:
-        after = record_response(known, seen.request.id, result, apply_request, _can_linearize_later)
+        after = record_response(
+            known, observation.request.id, result, apply_request, _can_linearize_later
+        )
     if not after.configurations:
         states = sorted({describe_store(c.state) for c in known.configurations})
         yield (
-            f"{seen.sentence()}; this result is not linearizable: the store could only have been "
+            f"{observation.sentence()}; this result is not "
+            f"linearizable: the store could only have been "
             f"at {'; or '.join(states)}"
         )
         return None
     return LinearizabilityState(
-        after, state.executed.discard(seen.request.id), state.given_up, state.own_index
+        after, state.executed.discard(observation.request.id), state.given_up, state.own_index
     )
 
 
@@ -194,10 +212,10 @@ KeysByRevision = FrozenMap[int, FrozenMap[str, KeyValue]]
     sees=(Executed,),
 )
 def past_states(
-    past: KeysByRevision, before: EtcdState, seen: Executed, after: EtcdState
+    past: KeysByRevision, before: EtcdState, executed: Executed, after: EtcdState
 ) -> KeysByRevision:
     """The contents of the key space at each revision."""
-    store = seen.store
+    store = executed.store
     return past if store.revision in past else past.set(store.revision, store.keys)
 
 
@@ -208,22 +226,23 @@ def past_states(
     ghosts=(past_states,),
 )
 def serializable_reads_return_consistent_snapshot(
-    nothing: None, seen: Returned, past: KeysByRevision
+    no_state: None, returned: Returned, past: KeysByRevision
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
-    if seen.request.is_serializable and not was_rejected_early(seen.result):
-        keys = past.get(seen.result.revision)
-        if keys is None or seen.result != _expected_read_reply(seen, keys):
+    if returned.request.is_serializable and not was_rejected_early(returned.result):
+        keys = past.get(returned.result.revision)
+        if keys is None or returned.result != _expected_read_reply(returned, keys):
             yield (
-                f"{seen.sentence()}; this serializable read does not match the store's contents "
-                f"at revision {seen.result.revision}"
+                f"{returned.sentence()}; this serializable "
+                f"read does not match the store's contents "
+                f"at revision {returned.result.revision}"
             )
 
 
-def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
+def _expected_read_reply(returned: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
     """Return the reply that the request would get from a store with these keys."""
-    key_space = KeySpace(seen.result.revision, keys)
-    return apply_request(key_space, seen.request.request)[1]
+    key_space = KeySpace(returned.result.revision, keys)
+    return apply_request(key_space, returned.request.request)[1]
 
 
 @history(
@@ -233,37 +252,41 @@ def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Repl
     sees=(Restarted, Returned),
 )
 def serializable_reads_are_monotonic(
-    shown: FrozenMap[MemberId, int], seen: Restarted | Returned
+    revisions: FrozenMap[MemberId, int], observation: Restarted | Returned
 ) -> Generator[str, None, FrozenMap[MemberId, int]]:
     """Serializable reads from one server are monotonic until that server restarts."""
-    if isinstance(seen, Restarted):
-        return shown.discard(seen.member)
-    if seen.request.is_serializable and not was_rejected_early(seen.result):
-        before = shown.get(seen.server, 0)
-        if seen.result.revision < before:
+    if isinstance(observation, Restarted):
+        return revisions.discard(observation.member)
+    if observation.request.is_serializable and not was_rejected_early(observation.result):
+        previous = revisions.get(observation.server, 0)
+        if observation.result.revision < previous:
             yield (
-                f"{seen.sentence()}; this serializable read went back to revision "
-                f"{seen.result.revision} after server {seen.server} had returned revision {before}"
+                f"{observation.sentence()}; this serializable read went back to revision "
+                f"{observation.result.revision} after server "
+                f"{observation.server} had returned revision {previous}"
             )
-        return shown.set(seen.server, max(before, seen.result.revision))
-    return shown
+        return revisions.set(observation.server, max(previous, observation.result.revision))
+    return revisions
 
 
 @history(
     "etcd",
     source="etcd documentation: serializable reads may be stale",
     start=1,
+    # Anomaly E18: a serializable read returns data that lacks acknowledged writes.
     anomaly="E18",
     sees=(Returned,),
 )
-def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
+def serializable_reads_are_fresh(
+    max_revision: int, returned: Returned
+) -> Generator[str, None, int]:
     """A serializable read reflects all previously acknowledged writes.
 
     etcd does not guarantee this.
     """
-    if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
+    if returned.request.is_serializable and 0 < returned.result.revision < max_revision:
         yield (
-            f"{seen.sentence()}; this serializable read is stale: it returned revision "
-            f"{seen.result.revision} after a client had received revision {answered_upto}"
+            f"{returned.sentence()}; this serializable read is stale: it returned revision "
+            f"{returned.result.revision} after a client had received revision {max_revision}"
         )
-    return max(answered_upto, seen.result.revision)
+    return max(max_revision, returned.result.revision)

@@ -43,7 +43,7 @@ class LeaseTracker:
     """The expiry bounds of all leases.
 
     - ``slack``: the number of stable seconds by which a lease may expire late.
-    - ``stable_seconds``: the number of stable seconds so far.
+    - ``stable_seconds``: the seconds so far in which a leader was able to expire leases.
     - ``spans``: the bounds of each lease that no client has revoked, by lease ID.
     """
 
@@ -62,27 +62,29 @@ class LeaseTracker:
 
     def perhaps_renewed(self, lease: int) -> LeaseTracker:
         """Record that a keepalive may take effect now."""
-        return self._with(
+        return self._update_bounds(
             lease,
-            lambda s: evolve(
-                s,
-                due=self.stable_seconds + s.ttl,
-                unextended=self.stable_seconds + s.ttl,
-                checkpoint=s.ttl,
+            lambda bounds: evolve(
+                bounds,
+                due=self.stable_seconds + bounds.ttl,
+                unextended=self.stable_seconds + bounds.ttl,
+                checkpoint=bounds.ttl,
             ),
         )
 
     def promised(self, lease: int, until: float) -> LeaseTracker:
         """Record a response that guarantees the lease until the time ``until``."""
-        return self._with(lease, lambda span: evolve(span, promised=max(span.promised, until)))
+        return self._update_bounds(
+            lease, lambda bounds: evolve(bounds, promised=max(bounds.promised, until))
+        )
 
     def checkpointed(self, lease: int, remaining: int) -> LeaseTracker:
         """Record a lease checkpoint in the log, with the ``remaining`` TTL in seconds."""
-        return self._with(lease, lambda span: evolve(span, checkpoint=remaining))
+        return self._update_bounds(lease, lambda bounds: evolve(bounds, checkpoint=remaining))
 
     def expired(self, lease: int, by: float) -> LeaseTracker:
         """Record that the lease has expired by the time ``by``, without a client revoking it."""
-        return self._with(lease, lambda span: evolve(span, expired=by))
+        return self._update_bounds(lease, lambda bounds: evolve(bounds, expired=by))
 
     def after_stable_seconds(self, seconds: float) -> LeaseTracker:
         """Advance the count of stable seconds."""
@@ -90,31 +92,38 @@ class LeaseTracker:
 
     def failed_over(self) -> LeaseTracker:
         """Record a possible leader change, which restarts each TTL from its checkpoint."""
-        spans = {
-            n: evolve(s, due=max(s.due, self.stable_seconds + s.checkpoint))
-            for n, s in self.spans.items()
+        extended = {
+            lease: evolve(bounds, due=max(bounds.due, self.stable_seconds + bounds.checkpoint))
+            for lease, bounds in self.spans.items()
         }
-        return evolve(self, spans=FrozenMap(spans))
+        return evolve(self, spans=FrozenMap(extended))
 
-    def _with(self, lease: int, change: Callable[[LeaseBounds], LeaseBounds]) -> LeaseTracker:
-        span = self.spans.get(lease)
-        return self if span is None else evolve(self, spans=self.spans.set(lease, change(span)))
+    def _update_bounds(
+        self, lease: int, change: Callable[[LeaseBounds], LeaseBounds]
+    ) -> LeaseTracker:
+        bounds = self.spans.get(lease)
+        return self if bounds is None else evolve(self, spans=self.spans.set(lease, change(bounds)))
 
     def early(self) -> Iterator[str]:
         """Yield a message for each lease that expired too early."""
-        for lease, span in self.spans.items():
-            if span.expired is not None and span.expired < span.promised:
+        for lease, bounds in self.spans.items():
+            if bounds.expired is not None and bounds.expired < bounds.promised:
                 yield (
-                    f"lease {lease} expired early: it was gone at t={span.expired:.4g} s, but was "
-                    f"guaranteed until t={span.promised:.4g} s"
+                    f"lease {lease} expired early: it was "
+                    f"gone at t={bounds.expired:.4g} s, but was "
+                    f"guaranteed until t={bounds.promised:.4g} s"
                 )
 
     def late(self, lease: int, *, whoever_leads: bool = False) -> Iterator[str]:
-        """Yield a message if the lease should have expired by now but has not."""
-        span = self.spans[lease]
-        over = self.stable_seconds - (span.unextended if whoever_leads else span.due)
-        if span.expired is None and over > self.slack:
+        """Yield a message if the lease should have expired by now but has not.
+
+        With ``whoever_leads``, a leader change is not allowed to restart the TTL.
+        """
+        bounds = self.spans[lease]
+        overdue = self.stable_seconds - (bounds.unextended if whoever_leads else bounds.due)
+        if bounds.expired is None and overdue > self.slack:
             yield (
-                f"lease {lease} (TTL {span.ttl} s) still exists {over:.3g} s after it should have "
+                f"lease {lease} (TTL {bounds.ttl} s) still "
+                f"exists {overdue:.3g} s after it should have "
                 "expired, counting only time without faults"
             )

@@ -62,52 +62,57 @@ class LeaseHistory:
     sees=(Invoked, Returned, Executed, BecameLeader, SecondPassed),
 )
 def lease_times(
-    timed: LeaseHistory, before: EtcdState, seen: Observation, after: EtcdState
+    leases: LeaseHistory, before: EtcdState, observation: Observation, after: EtcdState
 ) -> LeaseHistory:
     """The earliest and latest permitted expiry of each lease."""
     if not after.config.servers.counts_leases:
-        return timed
-    times = timed.times
-    match seen:
+        return leases
+    tracker = leases.times
+    match observation:
+        # The second counts as stable (1) only if a leader was able to expire leases.
         case SecondPassed():
             return evolve(
-                timed,
-                now=timed.now + 1,
-                times=times.after_stable_seconds(_has_stable_leader(before)),
+                leases,
+                now=leases.now + 1,
+                times=tracker.after_stable_seconds(_has_stable_leader(before)),
             )
         case BecameLeader():
-            return evolve(timed, times=times.failed_over())
+            return evolve(leases, times=tracker.failed_over())
         case Invoked(InFlightCall(call, _, LeaseGrant(id=lease) | LeaseKeepAlive(lease))):
             return evolve(
-                timed, times=times.perhaps_renewed(lease), asked=timed.asked.set(call, timed.now)
+                leases,
+                times=tracker.perhaps_renewed(lease),
+                asked=leases.asked.set(call, leases.now),
             )
         case Returned(call, _, LeaseGrantReply(_, lease, ttl) | LeaseKeepAliveReply(_, lease, ttl)):
-            until = timed.asked[call.id] + ttl if ttl else 0
-            return evolve(timed, times=times.promised(lease, until))
-        case Executed() if seen.index > timed.index and not isinstance(seen.result, Refused):
-            return _record_execution(evolve(timed, index=seen.index), seen)
-    return timed
+            until = leases.asked[call.id] + ttl if ttl else 0
+            return evolve(leases, times=tracker.promised(lease, until))
+        case Executed() if observation.index > leases.index and not isinstance(
+            observation.result, Refused
+        ):
+            return _record_execution(evolve(leases, index=observation.index), observation)
+    return leases
 
 
-def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
+def _record_execution(leases: LeaseHistory, executed: Executed) -> LeaseHistory:
     """Update the lease history for an applied request.
 
     A lease ID that is granted again is no longer tracked, because the expiry of the first lease may
     still be in flight.
     """
-    times = timed.times
-    match seen.request.request, seen.result:
-        case _, LeaseGrantReply(_, lease, ttl) if lease not in timed.used:
-            return evolve(timed, times=times.granted(lease, ttl), used=(*timed.used, lease))
-        case LeaseRevoke(lease), _ if seen.request.client == INTERNAL_CLIENT_NAME:
-            times = times.expired(lease, timed.now)
+    tracker = leases.times
+    match executed.request.request, executed.result:
+        case _, LeaseGrantReply(_, lease, ttl) if lease not in leases.used:
+            return evolve(leases, times=tracker.granted(lease, ttl), used=(*leases.used, lease))
+        case LeaseRevoke(lease), _ if executed.request.client == INTERNAL_CLIENT_NAME:
+            tracker = tracker.expired(lease, leases.now)
         case ((LeaseRevoke(lease) | LeaseGrant(_, lease)), _):
-            times = times.revoked(lease)
+            tracker = tracker.revoked(lease)
         case LeaseKeepAlive(lease), _:
-            times = times.perhaps_renewed(lease)
+            tracker = tracker.perhaps_renewed(lease)
         case LeaseCheckpoint(lease, remaining), _:
-            times = times.checkpointed(lease, remaining)
-    return evolve(timed, times=times)
+            tracker = tracker.checkpointed(lease, remaining)
+    return evolve(leases, times=tracker)
 
 
 def _has_stable_leader(state: EtcdState) -> bool:
@@ -130,18 +135,21 @@ etcd_config_of = attrgetter("config")
 @always(
     "lease", source="etcd Lease API; etcd issue 15247", reads=etcd_config_of, ghosts=(lease_times,)
 )
-def etcd_lease_never_expires_early(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
+def etcd_lease_never_expires_early(config: EtcdConfig, leases: LeaseHistory) -> Iterator[str]:
     """A lease lives for at least its TTL after the last acknowledged grant or keepalive."""
-    yield from timed.times.early()
+    yield from leases.times.early()
 
 
+# Anomaly E16: the remaining TTL is not replicated, so every leader change resets it.
 @always(
     "lease", source="etcd issue 9888", reads=etcd_config_of, ghosts=(lease_times,), anomaly="E16"
 )
-def etcd_lease_ttl_survives_leader_change(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
+def etcd_lease_ttl_survives_leader_change(
+    config: EtcdConfig, leases: LeaseHistory
+) -> Iterator[str]:
     """A leader change does not restart the TTL of a lease. etcd does not guarantee this."""
-    for lease in timed.times.spans:
-        yield from timed.times.late(lease, whoever_leads=True)
+    for lease in leases.times.spans:
+        yield from leases.times.late(lease, whoever_leads=True)
 
 
 @eventually(
@@ -152,9 +160,11 @@ def etcd_lease_ttl_survives_leader_change(config: EtcdConfig, timed: LeaseHistor
 def etcd_leases_expire_without_keepalive(state: EtcdState) -> Iterator[str]:
     """Client leases that are not kept alive are eventually removed from every member."""
     for server_id, store in stores_to_converge(state).items() if tracks_lease_expiry(state) else ():
-        for number, lease in store.leases.items():
+        for lease_id, lease in store.leases.items():
             if lease.ttl <= state.config.lease_ttl:
-                yield f"lease {number} is not kept alive, but has not expired on server {server_id}"
+                yield (
+                    f"lease {lease_id} is not kept alive, but has not expired on server {server_id}"
+                )
 
 
 def _acquires_lock(call: InFlightCall, result: Reply) -> bool | None:
@@ -162,51 +172,56 @@ def _acquires_lock(call: InFlightCall, result: Reply) -> bool | None:
     request = call.request
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
         return None
+    # An acquisition compares the lock's key with zero (absent). A fenced write has a nonzero value.
     return next((not each.value for each in request.compares if each.key == LOCK_KEY), None)
 
 
-def _lock_holder_after(holder: str, seen: Invoked | Returned) -> str:
+def _lock_holder_after(holder: str, observation: Invoked | Returned) -> str:
     """Return the client that believes it holds the lock after this observation, or ""."""
-    call = seen.request
-    if isinstance(seen, Invoked):
+    call = observation.request
+    if isinstance(observation, Invoked):
         return "" if call.client == holder and isinstance(call.request, LeaseRequest) else holder
-    if isinstance(seen.result, DeleteRangeReply):
+    if isinstance(observation.result, DeleteRangeReply):
         return ""
-    return call.client if _acquires_lock(call, seen.result) else holder
+    return call.client if _acquires_lock(call, observation.result) else holder
 
 
+# Anomaly E17: a client whose lease has expired still believes that it holds the lock.
 @history(
     "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
 )
 def etcd_lock_is_mutually_exclusive(
-    holder: str, seen: Invoked | Returned
+    holder: str, observation: Invoked | Returned
 ) -> Generator[str, None, str]:
     """No client acquires the lock while another client believes it holds the lock.
 
     etcd does not guarantee this.
     """
-    now = _lock_holder_after(holder, seen)
-    if holder and now not in ("", holder):
-        yield f"{now} acquired the lock while {holder} still believes that it holds the lock"
-    return now
+    new_holder = _lock_holder_after(holder, observation)
+    if holder and new_holder not in ("", holder):
+        yield f"{new_holder} acquired the lock while {holder} still believes that it holds the lock"
+    return new_holder
 
 
 @ghost("lease", start=lambda state: "", sees=(Invoked, Returned))
-def lock_holder(holder: str, before: EtcdState, seen: Invoked | Returned, after: EtcdState) -> str:
+def lock_holder(
+    holder: str, before: EtcdState, observation: Invoked | Returned, after: EtcdState
+) -> str:
     """The client that believes it holds the lock."""
-    return _lock_holder_after(holder, seen) if tracks_lease_expiry(after) else holder
+    return _lock_holder_after(holder, observation) if tracks_lease_expiry(after) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
 def etcd_lock_blocks_other_acquirers_and_writers(
-    nothing: None, seen: Executed
+    no_state: None, executed: Executed
 ) -> Generator[str, None, None]:
     """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
-    if _acquires_lock(seen.request, seen.result) is not None:
-        lock = seen.store.get(LOCK_KEY)
-        if lock is None or lock.value != seen.request.client or lock.version != 1:
+    if _acquires_lock(executed.request, executed.result) is not None:
+        lock = executed.store.get(LOCK_KEY)
+        if lock is None or lock.value != executed.request.client or lock.version != 1:
             yield (
-                f"{seen.sentence()}: the lock transaction succeeded, but {seen.request.client} is "
+                f"{executed.sentence()}: the lock transaction "
+                f"succeeded, but {executed.request.client} is "
                 "not the only holder of the lock"
             )
 
@@ -218,22 +233,22 @@ def etcd_lock_blocks_other_acquirers_and_writers(
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
-def etcd_lease_acknowledged_to_client(config: EtcdConfig, timed: LeaseHistory) -> bool:
+def etcd_lease_acknowledged_to_client(config: EtcdConfig, leases: LeaseHistory) -> bool:
     """A client has received a response that guarantees its lease."""
     return any(
-        span.promised and span.ttl <= config.lease_ttl for span in timed.times.spans.values()
+        bounds.promised and bounds.ttl <= config.lease_ttl for bounds in leases.times.spans.values()
     )
 
 
 @sometimes("lease", source="etcd issue 9888", needs=tracks_lease_expiry, ghosts=(lease_times,))
-def etcd_lease_ttl_reset_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
+def etcd_lease_ttl_reset_by_new_leader(state: EtcdState, leases: LeaseHistory) -> bool:
     """A new leader has restarted the TTL of a lease."""
     return _has_stable_leader(state) and any(
-        span.promised
-        and span.ttl <= state.config.lease_ttl
-        and span.expired is None
-        and span.due > span.unextended
-        for span in timed.times.spans.values()
+        bounds.promised
+        and bounds.ttl <= state.config.lease_ttl
+        and bounds.expired is None
+        and bounds.due > bounds.unextended
+        for bounds in leases.times.spans.values()
     )
 
 
@@ -243,10 +258,14 @@ def etcd_lock_held(state: EtcdState) -> bool:
     return any(LOCK_KEY in server.store.keys for _, server in state.servers())
 
 
-def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
+def _overdue_leases(leases: LeaseHistory) -> list[LeaseBounds]:
     """Return the leases that still exist although their guaranteed lifetime is over."""
-    spans = timed.times.spans.values()
-    return [span for span in spans if 0 < span.promised <= timed.now and span.expired is None]
+    all_bounds = leases.times.spans.values()
+    return [
+        bounds
+        for bounds in all_bounds
+        if 0 < bounds.promised <= leases.now and bounds.expired is None
+    ]
 
 
 @sometimes(
@@ -256,18 +275,18 @@ def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
-def etcd_lease_expiry_not_yet_committed(config: EtcdConfig, timed: LeaseHistory) -> bool:
+def etcd_lease_expiry_not_yet_committed(config: EtcdConfig, leases: LeaseHistory) -> bool:
     """A lease's TTL has elapsed but its expiry is not committed, so a keepalive can race with
     it.
     """
-    return bool(_overdue_leases(timed))
+    return bool(_overdue_leases(leases))
 
 
 @sometimes("lease", source="etcd issue 15247", needs=tracks_lease_expiry, ghosts=(lease_times,))
-def etcd_expired_lease_extended_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
+def etcd_expired_lease_extended_by_new_leader(state: EtcdState, leases: LeaseHistory) -> bool:
     """A lease whose TTL elapsed under one leader has been extended by the next leader."""
     return any(
-        span.due > span.unextended for span in _overdue_leases(timed)
+        bounds.due > bounds.unextended for bounds in _overdue_leases(leases)
     ) and _has_stable_leader(state)
 
 
@@ -278,6 +297,7 @@ def etcd_client_holds_lock_under_stable_leader(state: EtcdState, holder: str) ->
     """A client believes it holds the lock, there is a stable leader, and two more requests
     remain.
     """
+    # `state.asked` counts the requests sent so far.
     return bool(holder) and state.asked + 2 <= state.config.requests and _has_stable_leader(state)
 
 

@@ -57,19 +57,22 @@ def _initial_atomic_store(state: EtcdState) -> AtomicStore:
 
 @ghost("etcd", start=_initial_atomic_store, sees=(Executed,))
 def atomic_store(
-    atomic: AtomicStore, before: EtcdState, seen: Executed, after: EtcdState
+    atomic: AtomicStore, before: EtcdState, executed: Executed, after: EtcdState
 ) -> AtomicStore:
     """The state of the atomic store at each log index that some server may still be at."""
-    if seen.index <= atomic.indexes[-1]:
+    if executed.index <= atomic.indexes[-1]:
         return atomic
     latest = atomic.states[-1]
-    if not was_rejected_early(seen.result):
-        latest = apply_request(latest, seen.request.request)[0]
-    first = atomic.place_of(min(before.backend(i).consistent_index for i in before.group.ids))
+    if not was_rejected_early(executed.result):
+        latest = apply_request(latest, executed.request.request)[0]
+    # A restarted server resumes from its disk, so states before the oldest disk are dropped.
+    oldest_needed = atomic.place_of(
+        min(before.backend(i).consistent_index for i in before.group.ids)
+    )
     return AtomicStore(
-        (*atomic.states[first:], latest),
-        (*atomic.indexes[first:], seen.index),
-        (*atomic.results[first:], seen.result),
+        (*atomic.states[oldest_needed:], latest),
+        (*atomic.indexes[oldest_needed:], executed.index),
+        (*atomic.results[oldest_needed:], executed.result),
         atomic.began,
     )
 
@@ -86,13 +89,14 @@ def etcd_store_matches_atomic_specification(
 ) -> Iterator[str]:
     """Each server's store, in memory and on disk, equals the atomic store at its applied index."""
     for server_id, old, new in changed_members(before, after):
-        was, now, held = server_of_member(old), server_of_member(new), []
+        # The stores that changed are collected as (label, store, applied index).
+        was, now, to_compare = server_of_member(old), server_of_member(new), []
         if now and (not was or now.store is not was.store or now.applied != was.applied):
-            held.append(("server", now.store, now.applied))
+            to_compare.append(("server", now.store, now.applied))
         if new.saved is not old.saved:
             disk = committed_backend_of(new)
-            held.append(("the disk of server", disk.store, disk.consistent_index))
-        for label, store, index in held:
+            to_compare.append(("the disk of server", disk.store, disk.consistent_index))
+        for label, store, index in to_compare:
             difference = _describe_difference(store, atomic.states[atomic.place_of(index)])
             if difference and index >= atomic.began:
                 yield f"at applied index {index}, {label} {server_id} {difference}"
@@ -100,11 +104,13 @@ def etcd_store_matches_atomic_specification(
 
 @memoize_last_call
 def _describe_difference(store: Store, expected: KeySpace) -> str:
+    """Describe how a store differs from the expected state, or return "" if it does not."""
     if store.revision != expected.revision or store.keys != expected.keys:
         actual_text, expected_text = (
             describe_store(store, expected),
             describe_store(expected, store),
         )
+        # The summaries hide the difference, so show the first differing key, cut to 200 characters.
         if actual_text == expected_text:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
             actual_text, expected_text = (f"{each.keys[key]!s:.200}" for each in (store, expected))
@@ -115,10 +121,10 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
         )
     if not store.leases and not expected.leases:
         return ""
-    leases = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
+    leases = {lease_id: (lease.ttl, lease.keys) for lease_id, lease in store.leases.items()}
     expected_leases = {
-        number: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == number))
-        for number, ttl in expected.leases.items()
+        lease_id: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == lease_id))
+        for lease_id, ttl in expected.leases.items()
     }
     return (
         ""
@@ -134,15 +140,18 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
     ghosts=(atomic_store,),
 )
 def etcd_members_agree_on_request_outcome(
-    nothing: None, seen: Executed, atomic: AtomicStore
+    no_state: None, executed: Executed, atomic: AtomicStore
 ) -> Generator[str, None, None]:
     """At each log index, all servers execute the request or all reject it with the same error."""
-    if atomic.began < seen.index <= atomic.indexes[-1]:
-        first = atomic.results[atomic.place_of(seen.index)]
-        if first is not seen.result and _error_text(first) != _error_text(seen.result):
+    if atomic.began < executed.index <= atomic.indexes[-1]:
+        first_reply = atomic.results[atomic.place_of(executed.index)]
+        if first_reply is not executed.result and _error_text(first_reply) != _error_text(
+            executed.result
+        ):
             yield (
-                f"{seen.sentence()}: the result is {_error_text(seen.result)!r}, but the first "
-                f"server to apply this entry got {_error_text(first)!r}"
+                f"{executed.sentence()}: the result is "
+                f"{_error_text(executed.result)!r}, but the first "
+                f"server to apply this entry got {_error_text(first_reply)!r}"
             )
 
 

@@ -43,16 +43,22 @@ from wavetank.model.interface import Action
 from wavetank.model.raft.node import ReadOnlyOption
 
 AuthFact = tuple[str, ...]
+"""One fact about the auth state, such as ``("user", "alice", "has the role", "root")``."""
 
 
 def _auth_facts(auth: AuthStore) -> set[AuthFact]:
     facts: set[AuthFact] = {("enabled",)} if auth.enabled else set()
     facts |= {("user", user, "has a token") for user in auth.sessions}
-    facts |= {("user", user, "has the password", word) for user, word in auth.passwords.items()}
+    facts |= {
+        ("user", user, "has the password", password) for user, password in auth.passwords.items()
+    }
     for user, roles in auth.users.items():
         facts |= {("user", user), *(("user", user, "has the role", role) for role in roles)}
-    for role, held in auth.roles.items():
-        facts |= {("role", role), *(("role", role, p.key, p.range_end, p.kind) for p in held)}
+    for role, permissions in auth.roles.items():
+        facts |= {
+            ("role", role),
+            *(("role", role, p.key, p.range_end, p.kind) for p in permissions),
+        }
     return facts
 
 
@@ -82,8 +88,8 @@ def _added_facts(request: Request | None) -> set[AuthFact]:
             return {("enabled",)}
         case asked.Authenticate(user):
             return {("user", user, "has a token")}
-        case asked.UserAdd(user, word) | asked.UserChangePassword(user, word):
-            return {("user", user), ("user", user, "has the password", word)}
+        case asked.UserAdd(user, password) | asked.UserChangePassword(user, password):
+            return {("user", user), ("user", user, "has the password", password)}
         case asked.UserGrantRole(user, role):
             return {("user", user, "has the role", role)}
         case asked.RoleAdd(role):
@@ -99,39 +105,48 @@ def find_auth_mismatches(old: AuthStore, done: Request | None, new: AuthStore) -
     ``done`` is the applied request, or None if it was rejected. If a role has several permissions
     that start at the same key, a grant need not replace any of them.
     """
-    old_facts, now, removed = _auth_facts(old), _auth_facts(new), _removed_fact_prefixes(old, done)
+    old_facts, new_facts, removed = (
+        _auth_facts(old),
+        _auth_facts(new),
+        _removed_fact_prefixes(old, done),
+    )
     expected = {
-        fact for fact in old_facts if all(fact[: len(e)] != e for e in removed)
+        fact for fact in old_facts if all(fact[: len(prefix)] != prefix for prefix in removed)
     } | _added_facts(done)
     if isinstance(done, asked.RoleGrantPermission):
         keys = [each.key for each in old.roles.get(done.name, ())]
-        expected |= old_facts & now if keys.count(done.permission.key) > 1 else set()
-    for fact in sorted(now ^ expected):
+        expected |= old_facts & new_facts if keys.count(done.permission.key) > 1 else set()
+    for fact in sorted(new_facts ^ expected):
         yield (
-            f"{'unexpected' if fact in now else 'missing'} auth entry {' '.join(fact)!r} after "
+            f"{'unexpected' if fact in new_facts else 'missing'} "
+            f"auth entry {' '.join(fact)!r} after "
             "this request"
         )
 
 
 _STORE_ERRORS = (NO_SPACE, CORRUPT_CLUSTER, PERMISSION_DENIED, INVALID_TOKEN)
-"""Errors that depend on the store's contents. A server can return others before reading the
-store.
-"""
+"""Errors that depend on the store. A server can return others before reading it."""
 
 
 def store_before_request(
     seen: Executed | Returned, before: EtcdState, after: EtcdState
 ) -> Store | None:
-    """Return the store that an entry or read was applied to, or None if the step did more than
-    that.
+    """Return the store that a log entry or a read was applied to.
+
+    ``seen`` is the observation of that request. Return None if the step did more to the store than
+    that, so that it is not known.
     """
-    was = before.server(seen.server)
-    if was is None or was.received:
+    old_server = before.server(seen.server)
+    if old_server is None or old_server.received:
         return None
     if isinstance(seen, Executed):
-        return was.store if was.applied + 1 == seen.index else None
-    now = after.server(seen.server)
-    return was.store if now and now.store is was.store and seen.request.is_read else None
+        return old_server.store if old_server.applied + 1 == seen.index else None
+    new_server = after.server(seen.server)
+    return (
+        old_server.store
+        if new_server and new_server.store is old_server.store and seen.request.is_read
+        else None
+    )
 
 
 @transition("etcd", source="etcd API: Alarm, Auth, Cluster", sees=(Executed,))
@@ -139,11 +154,11 @@ def etcd_admin_state_changes_only_as_requested(
     before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """Alarms, users and members change only as the applied request specifies."""
-    for seen in observed:
-        old, new = store_before_request(seen, before, after), seen.store
+    for executed in observed:
+        old, new = store_before_request(executed, before, after), executed.store
         if old is None:
             continue
-        applied = None if isinstance(seen.result, Refused) else seen.request.request
+        applied = None if isinstance(executed.result, Refused) else executed.request.request
         alarms = {*old.alarms}
         if isinstance(applied, Alarm) and applied.kind and applied.action != "get":
             (alarms.add if applied.action == "activate" else alarms.discard)(
@@ -151,24 +166,24 @@ def etcd_admin_state_changes_only_as_requested(
             )
         if alarms != {*new.alarms}:
             yield (
-                f"{seen.sentence()}: the active alarms are {[*new.alarms]}; expected "
+                f"{executed.sentence()}: the active alarms are {[*new.alarms]}; expected "
                 f"{sorted(alarms)}"
             )
         if new.auth is not old.auth or isinstance(applied, AuthRequest):
             yield from (
-                f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, applied, new.auth)
+                f"{executed.sentence()}: {mismatch}"
+                for mismatch in find_auth_mismatches(old.auth, applied, new.auth)
             )
         if new.membership != old.membership and not isinstance(applied, MemberChange):
             yield (
-                f"{seen.sentence()}: the member list changed, but the request is not a successful "
+                f"{executed.sentence()}: the member list "
+                f"changed, but the request is not a successful "
                 "membership change"
             )
 
 
 def _flatten_request(request: Request) -> Iterator[Request | Compare]:
-    """Yield the request itself or, for a transaction, its comparisons and both branches'
-    requests.
-    """
+    """Yield the request itself, or a transaction's comparisons and both of its branches."""
     if isinstance(request, Txn):
         yield from request.compares
         for each in (*request.success, *request.failure):
@@ -184,17 +199,19 @@ def _permissions_cover_range(granted: list[Permission], key: str, range_end: str
     checked.
     """
     ends = [each.range_end or f"{each.key}\0" for each in granted]
-    edges = [key, *(end for end in ends if is_in_range(end, key, range_end))]
-    return all(any(is_in_range(edge, p.key, p.range_end) for p in granted) for edge in edges)
+    gap_starts = [key, *(end for end in ends if is_in_range(end, key, range_end))]
+    return all(any(is_in_range(edge, p.key, p.range_end) for p in granted) for edge in gap_starts)
 
 
 def _is_request_permitted(store: Store, roles: tuple[str, ...], part: Request | Compare) -> bool:
     granted = [each for role in roles for each in store.auth.roles.get(role, ())]
-    reads, writes = ([p for p in granted if p.kind != other] for other in ("write", "read"))
+    # A readwrite permission is in both lists.
+    reads, writes = ([p for p in granted if p.kind != excluded] for excluded in ("write", "read"))
     match part:
+        # Using or revoking a lease needs write permission for every key attached to it.
         case Put(lease=lease) | LeaseRevoke(lease) if lease:
-            held = [key for key, kv in store.keys.items() if kv.lease == lease]
-            if not all(_permissions_cover_range(writes, key) for key in held):
+            attached_keys = [key for key, kv in store.keys.items() if kv.lease == lease]
+            if not all(_permissions_cover_range(writes, key) for key in attached_keys):
                 return False
     if isinstance(part, Put | DeleteRange):
         keys = part.key, getattr(part, "range_end", "")
@@ -233,18 +250,23 @@ def etcd_rejects_exactly_forbidden_requests(
 
     This includes the branch of a transaction that is not taken.
     """
-    for seen in observed:
-        store, call = store_before_request(seen, before, after), seen.request
+    for observation in observed:
+        store, call = store_before_request(observation, before, after), observation.request
         if store is None or not (store.alarms or store.auth.enabled):
             continue
         expected = (
             _expected_error(store, call) if isinstance(call.request, SPECIFIED_REQUESTS) else None
         )
-        actual = getattr(seen.result, "error", "") if was_rejected_early(seen.result) else ""
+        actual = (
+            getattr(observation.result, "error", "")
+            if was_rejected_early(observation.result)
+            else ""
+        )
         if expected not in (None, actual) and actual in ("", *_STORE_ERRORS):
             yield (
-                f"server {seen.server} responded to {call.request.sentence()} from {call.client} "
-                f"with {describe_reply(seen.result)}; expected "
+                f"server {observation.server} responded to "
+                f"{call.request.sentence()} from {call.client} "
+                f"with {describe_reply(observation.result)}; expected "
                 f"{expected or 'the request to be accepted'}"
             )
 
@@ -256,17 +278,19 @@ def etcd_linearizable_request_needs_quorum(
     """With several voters, no server answers a linearizable key or lease request without a
     quorum.
     """
-    for seen in observed:
-        call = seen.request
+    for returned in observed:
+        call = returned.request
+        # Only a call that is sent and answered within one step cannot have reached a quorum.
         if call.id in before.client(call.client).calls or not isinstance(
             call.request, SPECIFIED_REQUESTS
         ):
             continue
-        node = before.group.node(seen.server)
-        if node is None or call.is_serializable or was_rejected_early(seen.result):
+        node = before.group.node(returned.server)
+        if node is None or call.is_serializable or was_rejected_early(returned.result):
             continue
         if node.config.read_only is ReadOnlyOption.SAFE and len(voters_in(node.configuration)) > 1:
             yield (
-                f"{seen.sentence()}, but server {seen.server} responded to this linearizable "
+                f"{returned.sentence()}, but server "
+                f"{returned.server} responded to this linearizable "
                 "request without contacting a quorum"
             )

@@ -39,6 +39,7 @@ def etcd_liveness_rounds(state: EtcdState) -> int:
 def servers_and_disks(state: EtcdState) -> object:
     """Return each server's in-memory state and backend, for change detection."""
     members = state.group.members.values()
+    # `memory` is None while a member is down, and `saved` is its backend on disk.
     return tuple([part for m in members for part in (m.memory and m.memory.state, m.saved)])
 
 
@@ -81,28 +82,28 @@ def etcd_server_never_panics(members: Members) -> Iterator[str]:
 def describe_store(store: Any, beside: Any = None) -> str:
     """Format a store as ``revision 3: a=v1@2``.
 
-    A Kubernetes object is shown by its UID, and only if it differs from that in the store
-    ``beside``.
+    ``beside`` is another store to compare with. A Kubernetes object is shown by its UID, and only
+    if it differs between the two.
     """
-    words = []
+    parts = []
     for key, kv in store.keys.items():
         if isinstance(kv.value, str):
-            words.append(f"{key}={kv.value}@{kv.mod_revision}")
+            parts.append(f"{key}={kv.value}@{kv.mod_revision}")
         elif beside is None or beside.keys.get(key) != kv:
-            words.append(f"{key}={kv.value.metadata.uid}@{kv.mod_revision}")
-    contents = " ".join(words) or ("no differing keys" if store.keys else "empty")
+            parts.append(f"{key}={kv.value.metadata.uid}@{kv.mod_revision}")
+    contents = " ".join(parts) or ("no differing keys" if store.keys else "empty")
     return f"revision {store.revision}: {contents}"
 
 
 def describe_changed_keys(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> str:
     """Format the keys that differ, with their mod_revision on each side."""
-    words = []
+    parts = []
     for key in sorted({*before, *after}):
-        was, now = before.get(key), after.get(key)
-        if was != now:
-            versions = (0 if kv is None else kv.mod_revision for kv in (was, now))
-            words.append(f"{key} at {' and '.join(str(each) for each in versions)}")
-    return ", ".join(words)
+        old, new = before.get(key), after.get(key)
+        if old != new:
+            revisions = (0 if kv is None else kv.mod_revision for kv in (old, new))
+            parts.append(f"{key} at {' and '.join(str(each) for each in revisions)}")
+    return ", ".join(parts)
 
 
 @transition(
@@ -200,11 +201,11 @@ def stores_to_converge(state: EtcdState) -> dict[int, Store]:
 def etcd_stores_converge(state: EtcdState) -> Iterator[str]:
     """All members eventually have identical stores, unless a link is permanently broken."""
     stores = stores_to_converge(state)
-    first = next(iter(stores), None)
+    first_id = next(iter(stores), None)
     for server_id, store in stores.items():
-        if first is not None and store != stores[first]:
+        if first_id is not None and store != stores[first_id]:
             yield (
                 f"the stores have not converged: server {server_id} has "
-                f"{describe_store(store, stores[first])}, but server {first} has "
-                f"{describe_store(stores[first], store)}"
+                f"{describe_store(store, stores[first_id])}, but server {first_id} has "
+                f"{describe_store(stores[first_id], store)}"
             )

@@ -103,7 +103,7 @@ class KeySpace:
 @memoize_last_call
 def key_space_of(store: Store) -> KeySpace:
     """Convert a store of the model to a key space, for use as the initial state."""
-    leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
+    leases = FrozenMap({lease_id: lease.ttl for lease_id, lease in store.leases.items()})
     return KeySpace(store.revision, store.keys, store.compact_revision, FrozenMap(), leases)
 
 
@@ -142,13 +142,14 @@ def _next_key_space(
     changes: list[KeyChange],
     leases: FrozenMap[int, int],
 ) -> KeySpace:
+    """Return the state after a request. The revision advances only if a key changed."""
     if not changes:
         if leases is state.leases:
             return state
         return KeySpace(state.revision, state.keys, state.compact_revision, state.past, leases)
-    now, revision = FrozenMap(keys), state.revision + 1
-    past = state.past.set(state.revision, state.keys).set(revision, now)
-    return KeySpace(revision, now, state.compact_revision, past, leases)
+    new_keys, revision = FrozenMap(keys), state.revision + 1
+    past = state.past.set(state.revision, state.keys).set(revision, new_keys)
+    return KeySpace(revision, new_keys, state.compact_revision, past, leases)
 
 
 def _executed_operations(state: KeySpace, request: Operation) -> Iterator[Operation]:
@@ -156,8 +157,8 @@ def _executed_operations(state: KeySpace, request: Operation) -> Iterator[Operat
     if not isinstance(request, Txn):
         yield request
         return
-    held = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
-    for operation in request.success if held else request.failure:
+    succeeded = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
+    for operation in request.success if succeeded else request.failure:
         yield from _executed_operations(state, operation)
 
 
@@ -171,6 +172,7 @@ def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str
     if isinstance(operation, Range) and (operation.revision > 0 or (in_txn and operation.revision)):
         if operation.revision > state.revision:
             return FUTURE_REVISION
+        # Before the first compaction, etcd's compact revision is -1.
         if operation.revision < (state.compact_revision or -1):
             return REVISION_COMPACTED
     return ""
@@ -180,45 +182,50 @@ def _apply_operation(
     state: KeySpace, keys: dict[str, KeyValue], changes: list[KeyChange], request: Operation
 ) -> Reply:
     """Apply one operation to ``keys``, append its writes to ``changes``, and return the reply."""
-    before, after = state.revision, state.revision + 1
+    old_revision, new_revision = state.revision, state.revision + 1
     match request:
         case Txn():
-            held = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
-            chosen = request.success if held else request.failure
+            succeeded = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
+            branch = request.success if succeeded else request.failure
             replies = tuple(
-                _apply_operation(state, keys, changes, operation) for operation in chosen
+                _apply_operation(state, keys, changes, operation) for operation in branch
             )
-            return TxnReply(0, held, replies)
+            # The caller fills in the revision, and only for the outermost transaction.
+            return TxnReply(0, succeeded, replies)
         case Put():
             old = keys.get(request.key)
             value, lease = request.value, request.lease
             if old is not None:
                 value = old.value if request.ignore_value else value
                 lease = old.lease if request.ignore_lease else lease
-            created = after if old is None else old.create_revision
+            created = new_revision if old is None else old.create_revision
             version = 1 if old is None else old.version + 1
-            new = KeyValue(request.key, value, created, after, version, lease)
+            new = KeyValue(request.key, value, created, new_revision, version, lease)
             keys[request.key] = new
             changes.append(("put", new, old))
-            return PutReply(after, old if request.prev_kv else None)
+            return PutReply(new_revision, old if request.prev_kv else None)
         case Range():
             visible: Mapping[str, KeyValue] = keys
-            if request.revision > 0 and request.revision < before:
+            if request.revision > 0 and request.revision < old_revision:
                 visible = state.past[request.revision]
             elif request.revision > 0:
                 visible = state.keys
             return _build_range_reply(
-                request, _keys_in_range(visible, request), after if changes else before
+                request, _keys_in_range(visible, request), new_revision if changes else old_revision
             )
         case DeleteRange():
             deleted = _keys_in_range(keys, request)
             _delete_keys(deleted, keys, changes)
             previous = tuple(deleted) if request.prev_kv else ()
-            return DeleteRangeReply(after if changes else before, len(deleted), previous)
+            return DeleteRangeReply(
+                new_revision if changes else old_revision, len(deleted), previous
+            )
 
 
-def _delete_keys(gone: list[KeyValue], keys: dict[str, KeyValue], changes: list[KeyChange]) -> None:
-    for kv in gone:
+def _delete_keys(
+    deleted: list[KeyValue], keys: dict[str, KeyValue], changes: list[KeyChange]
+) -> None:
+    for kv in deleted:
         del keys[kv.key]
         changes.append(("delete", kv, kv))
 
@@ -233,19 +240,21 @@ def _keys_in_range(
 
 
 def is_in_range(name: str, first: str, end: str) -> bool:
-    """Return whether ``name`` is in the range [first, end), or equals ``first`` if ``end`` is
-    empty.
+    """Return whether the key ``name`` is in the range [first, end).
+
+    As in etcd, an empty ``end`` selects only the key ``first``, and a NUL byte selects all keys
+    from ``first`` on.
     """
     return name >= first and (end == "\0" or name < end) if end else name == first
 
 
-def _build_range_reply(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
+def _build_range_reply(request: Range, in_range: list[KeyValue], revision: int) -> RangeReply:
     """Build the reply to a Range request from the keys in its range."""
     if request.count_only:
-        return RangeReply(revision, (), len(inside))
+        return RangeReply(revision, (), len(in_range))
     kvs = [
         kv
-        for kv in inside
+        for kv in in_range
         if kv.mod_revision >= request.min_mod_revision
         and kv.create_revision >= request.min_create_revision
         and (request.max_mod_revision == 0 or kv.mod_revision <= request.max_mod_revision)
@@ -258,7 +267,7 @@ def _build_range_reply(request: Range, inside: list[KeyValue], revision: int) ->
         del kvs[request.limit :]
     if request.keys_only:
         kvs = [_without_value(kv) for kv in kvs]
-    return RangeReply(revision, tuple(kvs), len(inside) - len(kvs), more)
+    return RangeReply(revision, tuple(kvs), len(in_range) - len(kvs), more)
 
 
 def _without_value(kv: KeyValue) -> KeyValue:
@@ -270,10 +279,10 @@ def _evaluate_compare(keys: KeyValuesByKey, compare: Compare) -> bool:
 
     A missing key has no value, and all its other fields are zero.
     """
-    inside = _keys_in_range(keys, compare)
-    if not inside and compare.target == "value":
+    in_range = _keys_in_range(keys, compare)
+    if not in_range and compare.target == "value":
         return False
-    actual = [getattr(kv, compare.target) for kv in inside] or [0]
+    actual = [getattr(kv, compare.target) for kv in in_range] or [0]
     return all(_COMPARE_OPERATORS[compare.relation](each, compare.value) for each in actual)
 
 

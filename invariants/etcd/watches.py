@@ -74,9 +74,7 @@ class WatchHistory:
     watches: FrozenMap[tuple[str, str], WatchProgress] = FrozenMap()
 
     def missed(self, watch: WatchProgress, upto: int) -> tuple[int, ...]:
-        """Return the revisions up to ``upto`` with matching events not yet delivered to the
-        watch.
-        """
+        """Return the revisions up to ``upto`` with events that the watch has yet to deliver."""
         return tuple(
             revision
             for revision, events in self.written.items_between(watch.upto + 1, upto + 1)
@@ -84,27 +82,29 @@ class WatchHistory:
         )
 
     def after(self, seen: Observation) -> WatchHistory:
-        """Return the history updated with one observation."""
+        """Return the history updated with the observation ``seen``."""
         if isinstance(seen, Executed):
             is_new = seen.index > self.index and not was_rejected_early(seen.result)
             return self.with_request(seen.index, seen.request.request) if is_new else self
         if isinstance(seen, WatchOpened):
-            return self._with(seen, WatchProgress(seen.prefix, seen.after, filters=seen.filters))
+            return self._with_progress(
+                seen, WatchProgress(seen.prefix, seen.after, filters=seen.filters)
+            )
         if isinstance(seen, WatchCancelled):
             return evolve(self, watches=self.watches.discard((seen.client, seen.watch)))
         if isinstance(seen, Watched):
             watch = self.watches[seen.client, seen.watch]
             revision = seen.events[0].revision
-            return self._with(
+            return self._with_progress(
                 seen,
                 WatchProgress(watch.prefix, max(watch.upto, revision), revision, watch.filters),
             )
         if isinstance(seen, ProgressSeen):
             watch = self.watches[seen.client, seen.watch]
-            return self._with(seen, evolve(watch, upto=max(watch.upto, seen.revision)))
+            return self._with_progress(seen, evolve(watch, upto=max(watch.upto, seen.revision)))
         return self
 
-    def _with(
+    def _with_progress(
         self, seen: WatchOpened | Watched | ProgressSeen, watch: WatchProgress
     ) -> WatchHistory:
         return evolve(self, watches=self.watches.set((seen.client, seen.watch), watch))
@@ -124,13 +124,14 @@ class WatchHistory:
     sees=(Executed, WatchOpened, WatchCancelled, Watched, ProgressSeen),
 )
 def watches(
-    so_far: WatchHistory, before: EtcdState, seen: Observation, after: EtcdState
+    watch_log: WatchHistory, before: EtcdState, observation: Observation, after: EtcdState
 ) -> WatchHistory:
     """All events written so far, and the progress of each client's watch."""
-    return so_far.after(seen)
+    return watch_log.after(observation)
 
 
 MonitorStep = Generator[str, None, None]
+"""The return type of a history monitor without state: it only yields evidence."""
 
 
 @history(
@@ -139,45 +140,51 @@ MonitorStep = Generator[str, None, None]
     sees=(Watched,),
     ghosts=(watches,),
 )
-def etcd_watch_events_are_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
+def etcd_watch_events_are_ordered(
+    no_state: None, response: Watched, watch_log: WatchHistory
+) -> MonitorStep:
     """A watch delivers events in revision order, and none from before its start revision."""
-    watch = had.watches[seen.client, seen.watch]
-    revision = seen.events[0].revision
+    watch = watch_log.watches[response.client, response.watch]
+    revision = response.events[0].revision
     if revision <= watch.upto and revision != watch.last_batch:
         yield (
-            f"{seen.sentence()}, out of order: the watch had already advanced to revision "
+            f"{response.sentence()}, out of order: the watch had already advanced to revision "
             f"{watch.upto}"
         )
 
 
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: unique", sees=(Watched,), ghosts=(watches,))
-def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
+def etcd_watch_events_are_unique(
+    no_state: None, response: Watched, watch_log: WatchHistory
+) -> MonitorStep:
     """A watch never delivers an event twice."""
-    keys = [event.key for event in seen.events]
-    if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
+    keys = [event.key for event in response.events]
+    if response.events[0].revision == watch_log.watches[response.client, response.watch].last_batch:
         yield (
-            f"{seen.sentence()}, but the watch had already delivered revision "
-            f"{seen.events[0].revision}"
+            f"{response.sentence()}, but the watch had already delivered revision "
+            f"{response.events[0].revision}"
         )
     elif len(set(keys)) < len(keys):
-        yield f"{seen.sentence()}: the watch response contains the same key twice"
+        yield f"{response.sentence()}: the watch response contains the same key twice"
 
 
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: atomic", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_delivers_revisions_atomically(
-    nothing: None, seen: Watched, had: WatchHistory
+    no_state: None, response: Watched, watch_log: WatchHistory
 ) -> MonitorStep:
     """A watch delivers exactly the matching events of a revision, unchanged and in one response."""
-    written = had.written.get(seen.events[0].revision, ())
-    expected = had.watches[seen.client, seen.watch].wanted(written)
-    if seen.events != expected:
-        words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "none"
-        delivered = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in seen.events)
-        pairs = zip(seen.events, expected, strict=True) if delivered == words else ()
-        other = "".join(f" ({e.key}: {describe_differences(d, e)})" for d, e in pairs if d != e)
+    written = watch_log.written.get(response.events[0].revision, ())
+    expected = watch_log.watches[response.client, response.watch].wanted(written)
+    if response.events != expected:
+        expected_text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "none"
+        actual_text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in response.events)
+        # If both lists print alike, the message names the fields that differ.
+        pairs = zip(response.events, expected, strict=True) if actual_text == expected_text else ()
+        details = "".join(f" ({e.key}: {describe_differences(d, e)})" for d, e in pairs if d != e)
         yield (
-            f"{seen.sentence()}, but the matching events of revision {seen.events[0].revision} "
-            f"are: {words}{other}"
+            f"{response.sentence()}, but the matching events "
+            f"of revision {response.events[0].revision} "
+            f"are: {expected_text}{details}"
         )
 
 
@@ -188,25 +195,29 @@ def etcd_watch_delivers_revisions_atomically(
     ghosts=(watches,),
 )
 def etcd_watch_skips_no_event(
-    nothing: None, seen: Watched | WatchCancelled, had: WatchHistory
+    no_state: None, observation: Watched | WatchCancelled, watch_log: WatchHistory
 ) -> MonitorStep:
     """A watch skips no event, and is cancelled only if events that it needs have been compacted."""
-    watch = had.watches.get((seen.client, seen.watch))
+    watch = watch_log.watches.get((observation.client, observation.watch))
     if watch is None:
         return
-    if isinstance(seen, Watched):
-        missed = had.missed(watch, seen.events[0].revision - 1)
+    if isinstance(observation, Watched):
+        missed = watch_log.missed(watch, observation.events[0].revision - 1)
         if missed:
-            yield f"{seen.sentence()}, but the watch skipped the events of revision {missed[0]}"
-    elif seen.compact_revision <= watch.upto + 1:
+            yield (
+                f"{observation.sentence()}, but the watch "
+                f"skipped the events of revision {missed[0]}"
+            )
+    elif observation.compact_revision <= watch.upto + 1:
         yield (
-            f"{seen.sentence()}, but the watch had reached revision {watch.upto} and needs no "
+            f"{observation.sentence()}, but the watch had "
+            f"reached revision {watch.upto} and needs no "
             "compacted event"
         )
-    elif seen.compact_revision > had.state.compact_revision:
+    elif observation.compact_revision > watch_log.state.compact_revision:
         yield (
-            f"{seen.sentence()}, but the store's compact revision is only "
-            f"{had.state.compact_revision}"
+            f"{observation.sentence()}, but the store's compact revision is only "
+            f"{watch_log.state.compact_revision}"
         )
 
 
@@ -217,17 +228,18 @@ def etcd_watch_skips_no_event(
     ghosts=(watches,),
 )
 def etcd_watch_progress_follows_its_events(
-    nothing: None, seen: ProgressSeen, had: WatchHistory
+    no_state: None, progress: ProgressSeen, watch_log: WatchHistory
 ) -> MonitorStep:
     """A progress notification follows all events up to its revision and never moves backwards."""
-    watch = had.watches[seen.client, seen.watch]
-    missed = had.missed(watch, seen.revision)
+    watch = watch_log.watches[progress.client, progress.watch]
+    missed = watch_log.missed(watch, progress.revision)
     if missed:
         yield (
-            f"{seen.sentence()}, but the watch has not delivered the events of revision {missed[0]}"
+            f"{progress.sentence()}, but the watch has not "
+            f"delivered the events of revision {missed[0]}"
         )
-    if seen.revision < watch.upto:
-        yield f"{seen.sentence()}, but the watch is already at the later revision {watch.upto}"
+    if progress.revision < watch.upto:
+        yield f"{progress.sentence()}, but the watch is already at the later revision {watch.upto}"
 
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
@@ -252,7 +264,10 @@ def etcd_watch_behind_compaction(state: EtcdState) -> bool:
 
 
 def _rounds_to_catch_up(state: EtcdState) -> int:
-    """Return the bound in rounds: each drains one full stream, and each call may add a revision."""
+    """Return the number of recovery rounds within which every watch must catch up.
+
+    Each round drains one full stream, and each request so far may have added a revision.
+    """
     return etcd_liveness_rounds(state) + state.asked // state.config.stream_capacity
 
 
@@ -262,9 +277,12 @@ def _rounds_to_catch_up(state: EtcdState) -> int:
     within=_rounds_to_catch_up,
     ghosts=(watches,),
 )
-def etcd_watches_catch_up(state: EtcdState, had: WatchHistory) -> Iterator[str]:
+def etcd_watches_catch_up(state: EtcdState, watch_log: WatchHistory) -> Iterator[str]:
     """Every watch on a running server eventually delivers all of that server's events."""
-    for (name, watch_id), watch in had.watches.items():
-        found = state.watch_of(name, watch_id)
-        if found and (missed := had.missed(watch, found[0].store.revision)):
-            yield f"watch {watch_id} of {name} has not delivered the events of revision {missed[0]}"
+    for (client, watch_id), watch in watch_log.watches.items():
+        # The result starts with the server of the watch.
+        found = state.watch_of(client, watch_id)
+        if found and (missed := watch_log.missed(watch, found[0].store.revision)):
+            yield (
+                f"watch {watch_id} of {client} has not delivered the events of revision {missed[0]}"
+            )

@@ -26,25 +26,25 @@ IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 
 
 def _check_applied_once(
-    done: IndexesByRequest, seen: Executed, is_relevant: Callable[[InFlightCall], bool]
+    applied: IndexesByRequest, executed: Executed, is_relevant: Callable[[InFlightCall], bool]
 ) -> Generator[str, None, IndexesByRequest]:
     """Yield a violation if a request and its retries succeed at more than one log index.
 
-    ``done`` holds those indexes by the ID of the original request.
+    ``applied`` holds those indexes by the ID of the original request.
     """
-    request = seen.request
-    if not _is_success(seen.result) or not is_relevant(request):
-        return done
-    first = request.retry_of or request.id
-    indexes: tuple[int, ...] = done.get(first, ())
-    if seen.index in indexes:
-        return done
+    request = executed.request
+    if not _is_success(executed.result) or not is_relevant(request):
+        return applied
+    original_id = request.retry_of or request.id
+    indexes: tuple[int, ...] = applied.get(original_id, ())
+    if executed.index in indexes:
+        return applied
     if indexes:
         yield (
-            f"{seen.sentence()}; this write took effect twice: it was already applied at index "
+            f"{executed.sentence()}; this write took effect twice: it was already applied at index "
             f"{indexes[0]}"
         )
-    return done.set(first, (*indexes, seen.index))
+    return applied.set(original_id, (*indexes, executed.index))
 
 
 def _is_success(reply: Reply) -> bool:
@@ -69,17 +69,18 @@ def _has_put(call: InFlightCall) -> bool:
     "etcd",
     source="Jepsen: indeterminate operations",
     start=FrozenMap(),
+    # Anomaly E19: a put that times out and is retried takes effect twice.
     anomaly="E19",
     sees=(Executed,),
 )
 def etcd_retried_write_applies_at_most_once(
-    done: IndexesByRequest, seen: Executed
+    applied: IndexesByRequest, executed: Executed
 ) -> Generator[str, None, IndexesByRequest]:
     """A write that a client retries after a timeout takes effect at most once.
 
     etcd does not guarantee this.
     """
-    return (yield from _check_applied_once(done, seen, _has_put))
+    return (yield from _check_applied_once(applied, executed, _has_put))
 
 
 @history(
@@ -89,32 +90,36 @@ def etcd_retried_write_applies_at_most_once(
     sees=(Executed,),
 )
 def etcd_compare_and_swap_applies_at_most_once(
-    done: IndexesByRequest, seen: Executed
+    applied: IndexesByRequest, executed: Executed
 ) -> Generator[str, None, IndexesByRequest]:
     """A write that compares a key's mod_revision takes effect at most once, even if it is
     retried.
     """
     return (
         yield from _check_applied_once(
-            done, seen, lambda r: _has_put(r) and _is_guarded_by_mod_revision(r)
+            applied, executed, lambda r: _has_put(r) and _is_guarded_by_mod_revision(r)
         )
     )
 
 
 @ghost("etcd", start=lambda state: FrozenMap[str, int](), sees=(Executed,))
 def applied_at(
-    indexes: FrozenMap[str, int], before: EtcdState, seen: Executed, after: EtcdState
+    indexes: FrozenMap[str, int], before: EtcdState, executed: Executed, after: EtcdState
 ) -> FrozenMap[str, int]:
     """The log index at which each request was applied, by request ID."""
-    return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
+    return (
+        indexes
+        if executed.request.id in indexes
+        else indexes.set(executed.request.id, executed.index)
+    )
 
 
 @ghost("etcd", start=lambda state: tuple[Configuration, ...](), sees=(Committed,))
 def configurations(
-    known: tuple[Configuration, ...], before: EtcdState, seen: Committed, after: EtcdState
+    known: tuple[Configuration, ...], before: EtcdState, committed: Committed, after: EtcdState
 ) -> tuple[Configuration, ...]:
     """The Raft configurations under which entries were committed, if membership can change."""
-    node = after.group.node(seen.member) if after.group.config.changes else None
+    node = after.group.node(committed.member) if after.group.config.changes else None
     return known if node is None or node.configuration in known else (*known, node.configuration)
 
 
@@ -130,7 +135,7 @@ def etcd_acknowledged_write_is_durable(
     after: EtcdState,
     observed: tuple[Returned, ...],
     indexes: FrozenMap[str, int],
-    formerly: tuple[Configuration, ...],
+    past_configs: tuple[Configuration, ...],
 ) -> Iterator[str]:
     """A write is acknowledged only after a majority of the voters have synced it to disk.
 
@@ -138,23 +143,24 @@ def etcd_acknowledged_write_is_durable(
     suffices.
     """
     members = after.group.members
-    for seen in observed:
-        if seen.request.is_read or was_rejected_early(seen.result):
+    for returned in observed:
+        if returned.request.is_read or was_rejected_early(returned.result):
             continue
-        if seen.request.id not in indexes:
-            yield f"{seen.sentence()}, but no server has applied this write"
+        if returned.request.id not in indexes:
+            yield f"{returned.sentence()}, but no server has applied this write"
             continue
-        node, index = after.group.node(seen.server), Index(indexes[seen.request.id])
+        node, index = after.group.node(returned.server), Index(indexes[returned.request.id])
         term = None if node is None else node.log.term_at(index)
         if node is None or term is None:
             continue
         holders = [i for i, m in members.items() if has_entry(m.disk.synced.log, index, term)]
-        if not any(is_quorum(each, holders) for each in (node.configuration, *formerly)):
-            on = ", ".join(str(each) for each in holders) or "none"
+        if not any(is_quorum(each, holders) for each in (node.configuration, *past_configs)):
+            synced_on = ", ".join(str(each) for each in holders) or "none"
             voters = node.configuration.sentence()
             yield (
-                f"{seen.sentence()}, but the write is not on the disks of a quorum (members that "
-                f"have synced it: {on}; configuration: {voters})"
+                f"{returned.sentence()}, but the write is "
+                f"not on the disks of a quorum (members that "
+                f"have synced it: {synced_on}; configuration: {voters})"
             )
 
 
@@ -165,42 +171,46 @@ def etcd_acknowledged_write_is_durable(
     sees=(Restarted, Restored, Executed),
 )
 def etcd_revision_increments_once_per_write_txn(
-    stores: FrozenMap[MemberId, Store], seen: Restarted | Restored | Executed
+    stores: FrozenMap[MemberId, Store], observation: Restarted | Restored | Executed
 ) -> Generator[str, None, FrozenMap[MemberId, Store]]:
     """Each transaction that writes increments the revision by one, and no other request does.
 
     A key's create_revision, mod_revision and version record its creation, its last write and its
     number of writes. Deleting the key resets them.
     """
-    if isinstance(seen, Restarted | Restored):
-        return stores.discard(seen.member)  # it continues from a different store
-    before = stores.get(seen.server)
-    after = seen.store
+    if isinstance(observation, Restarted | Restored):
+        return stores.discard(observation.member)  # it continues from a different store
+    before = stores.get(observation.server)
+    after = observation.store
     if before is not None and after is not before:
-        yield from _find_revision_errors(seen, before, after)
-    return stores.set(seen.server, after)
+        yield from _find_revision_errors(observation, before, after)
+    return stores.set(observation.server, after)
 
 
 def _find_revision_errors(
-    seen: Executed, before: Store, after: Store
+    executed: Executed, before: Store, after: Store
 ) -> Generator[str, None, None]:
     events = after.events_after(before.revision)
     expected = before.revision + bool(events)
     if after.revision != expected:
-        yield f"{seen.sentence()}; expected revision {expected}"
+        yield f"{executed.sentence()}; expected revision {expected}"
     for event in events:
         kv, old = event.current, before.get(event.key)
         if event.revision != expected:
             yield (
-                f"{seen.sentence()}, but the {event.kind} event for key {event.key} has revision "
+                f"{executed.sentence()}, but the {event.kind} "
+                f"event for key {event.key} has revision "
                 f"{event.revision}; expected {expected}"
             )
         if event.kind == "put":
+            # A new key starts at version 1. An existing one keeps its create_revision and gains a
+            # version.
             created, version = (expected, 1) if old is None else (old.create_revision, old.version)
             version += old is not None
             if (kv.create_revision, kv.mod_revision, kv.version) != (created, expected, version):
                 yield (
-                    f"{seen.sentence()}: key {kv.key} has create_revision={kv.create_revision}, "
+                    f"{executed.sentence()}: key {kv.key} has "
+                    f"create_revision={kv.create_revision}, "
                     f"mod_revision={kv.mod_revision}, version={kv.version}; expected "
                     f"create_revision={created}, mod_revision={expected}, version={version}"
                 )

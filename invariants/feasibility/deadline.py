@@ -1,5 +1,8 @@
 """The deadline of a feasibility check, and shares of it for individual deciders.
 
+A *decider* is one algorithm that tries to settle whether pods fit on nodes. A parameter named
+``left`` is a deadline: calling it returns the seconds that are left.
+
 This is the only clock in the invariants. It determines whether there is a verdict, never which
 verdict.
 """
@@ -14,7 +17,7 @@ TimeLeft = Callable[[], float]
 """A deadline: a function that returns the remaining seconds."""
 
 WORK_PER_POLL = 0.0003
-"""The work that a :class:`WorkLimit` assumes between two calls."""
+"""The work, in nominal seconds, that a :class:`WorkLimit` charges for each call."""
 
 
 class OutOfTime(Exception):
@@ -23,8 +26,8 @@ class OutOfTime(Exception):
 
 def start_deadline(seconds: float) -> TimeLeft:
     """Return a deadline ``seconds`` from now."""
-    ends = monotonic() + seconds
-    return lambda: ends - monotonic()
+    end_time = monotonic() + seconds
+    return lambda: end_time - monotonic()
 
 
 class WorkLimit:
@@ -55,14 +58,15 @@ def no_deadline() -> float:
 
 
 def share_of_deadline(left: TimeLeft, part: float, at_most: float = inf) -> TimeLeft:
-    """Return a deadline after the fraction ``part`` of the remaining time, or ``at_most``
-    seconds.
+    """Return a deadline after the fraction ``part`` of the time that is ``left``.
+
+    It is at most ``at_most`` seconds away.
     """
     if isinstance(left, WorkLimit):
         remaining = left()
         return WorkLimit(min(remaining * part, remaining, at_most), left)
-    own = start_deadline(min(left() * part, at_most))
-    return lambda: min(own(), left())
+    share = start_deadline(min(left() * part, at_most))
+    return lambda: min(share(), left())
 
 
 def check_deadline(left: TimeLeft) -> None:

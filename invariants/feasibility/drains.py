@@ -85,8 +85,9 @@ def check_drain(
 ) -> ScenarioResult:
     """Return evictions and placements that empty the nodes, or the reasons why there are none.
 
-    The final state must also be feasible on its own: no pod may depend on affinity to a pod that is
-    about to be evicted. The deadline ``left`` defaults to 20 seconds.
+    ``names`` are the nodes to drain. The final state must also be feasible on its own: no pod may
+    depend on affinity to a pod that is about to be evicted. The deadline ``left`` defaults to 20
+    seconds.
     """
     try:
         answer = _decide_drain(
@@ -103,56 +104,73 @@ def check_drain(
 def _decide_drain(
     problem: PlacementProblem, names: set[str], budgets: Sequence[DisruptionBudget], left: TimeLeft
 ) -> FeasibilityResult:
-    rooms = [room for room in problem.nodes if room.name in names]
+    drained = [node for node in problem.nodes if node.name in names]
+    # Pods that are tied to their node, such as DaemonSet pods, are not evicted.
     removals = [
-        removal_step(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied
+        removal_step(pod, node.name)
+        for node in drained
+        for pod in node.running
+        if not pod.group.tied
     ]
     evictions = [step for step in removals if not step.group.stopping]
-    guards: dict[PodGroup, list[DisruptionBudget]] = {}
+    budgets_of: dict[PodGroup, list[DisruptionBudget]] = {}
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
         check_deadline(left)
-        guards[group] = [budget for budget in budgets if budget.guards(group)]
-    free = [step for step in evictions if any(step.pod in b.free for b in guards[step.group])]
+        budgets_of[group] = [budget for budget in budgets if budget.guards(group)]
+    # Unready pods that their budget lets go regardless of its allowance.
+    exempt = [step for step in evictions if any(step.pod in b.free for b in budgets_of[step.group])]
     for step in evictions:
-        own, must = guards[step.group], f"pod {step.pod} must be evicted from {step.node}"
-        if len(own) > 1 and step.pod not in own[0].unstarted:
-            both = f"{own[0].name} and {own[1].name} both select the pod, so it cannot be evicted"
-            return Infeasible((must, both), minimal=True, by="counting")
-        if own and own[0].allowed <= 0 and step not in free:
-            return Infeasible((must, own[0].sentence()), minimal=True, by="counting")
-    end = decide_feasibility(drain_nodes(problem, names), left=share_of_deadline(left, 0.8))
-    if not isinstance(end, Feasible):
-        return end
+        selecting, demand = (
+            budgets_of[step.group],
+            f"pod {step.pod} must be evicted from {step.node}",
+        )
+        if len(selecting) > 1 and step.pod not in selecting[0].unstarted:
+            overlap = (
+                f"{selecting[0].name} and {selecting[1].name} "
+                f"both select the pod, so it cannot be evicted"
+            )
+            return Infeasible((demand, overlap), minimal=True, by="counting")
+        if selecting and selecting[0].allowed <= 0 and step not in exempt:
+            return Infeasible((demand, selecting[0].sentence()), minimal=True, by="counting")
+    final = decide_feasibility(drain_nodes(problem, names), left=share_of_deadline(left, 0.8))
+    if not isinstance(final, Feasible):
+        return final
     budget_reasons = dict.fromkeys(
-        each.sentence() for step in evictions for each in guards[step.group]
+        each.sentence() for step in evictions for each in budgets_of[step.group]
     )
     if not budget_reasons:
-        return Feasible(steps=(*removals, *end.steps), by=end.by)
-    stopped = [*(step for step in removals if step.group.stopping), *free]
-    unready = _unready_replacements(free)
-    guards.update({group: [] for group in unready})
+        return Feasible(steps=(*removals, *final.steps), by=final.by)
+    immediate = [*(step for step in removals if step.group.stopping), *exempt]
+    unready = _unready_replacements(exempt)
+    budgets_of.update({group: [] for group in unready})
     drain = _DrainSearch(
-        PlacementChecker(apply_steps(problem, stopped), left), problem.groups, end.steps, left
+        PlacementChecker(apply_steps(problem, immediate), left), problem.groups, final.steps, left
     )
-    drain.begin([step for step in evictions if step not in free], guards)
+    drain.begin([step for step in evictions if step not in exempt], budgets_of)
     for group, pods in unready.items():
         drain.wait(group, pods)
     steps = drain.search()
     if steps is None:
         return drain.dead_end(format_names(list(budget_reasons)), left)
-    return Feasible(steps=(*stopped, *steps), by="search")
+    return Feasible(steps=(*immediate, *steps), by="search")
 
 
-def _unready_replacements(free: Sequence[PlacementStep]) -> Counter[PodGroup]:
-    """Return the replacements of unready pods. They need a node but stay unready for every
-    budget.
-    """
+def _unready_replacements(evictions: Sequence[PlacementStep]) -> Counter[PodGroup]:
+    """Return the replacements of unready pods, which need a node but count for no budget."""
     return Counter(
-        evolve(step.group, labels=step.group.labels.set(NOT_READY_LABEL, "")) for step in free
+        evolve(step.group, labels=step.group.labels.set(NOT_READY_LABEL, "")) for step in evictions
     )
 
 
 class _DrainSearch(OrderSearch):
+    """A search for an order of evictions and placements that stays within the budgets.
+
+    - ``evictions``: the evictions to make.
+    - ``evicted``: those made so far.
+    - ``guards``: the budgets that select each group.
+    - ``down``: the number of pods without a node, by budget name.
+    """
+
     def begin(
         self, evictions: list[PlacementStep], guards: dict[PodGroup, list[DisruptionBudget]]
     ) -> None:
@@ -165,16 +183,21 @@ class _DrainSearch(OrderSearch):
     def moves(self) -> Iterator[SearchMove]:
         yield from super().moves()
         first = len(self.evicted)
-        for at in range(first - len(self.evictions), first):
-            step = self.evictions[at]
-            has_room = all(self.down[each.name] < each.allowed for each in self.guards[step.group])
-            if has_room and step not in self.evicted:
+        # Go through all evictions cyclically, starting after as many as have been made.
+        for index in range(first - len(self.evictions), first):
+            step = self.evictions[index]
+            is_allowed = all(
+                self.down[each.name] < each.allowed for each in self.guards[step.group]
+            )
+            if is_allowed and step not in self.evicted:
                 yield (step,)
 
     def note(self, step: PlacementStep, sign: int) -> None:
+        """Update the counts for a step that is taken (``sign`` 1) or undone (-1)."""
         self.wait(step.group, -sign * step.count)
         for budget in self.guards[step.group]:
             self.down[budget.name] -= sign * step.count
+        # A negative count is an eviction. Taking it adds it to the set, and undoing it removes it.
         if step.count < 0:
             self.evicted ^= {step}
 

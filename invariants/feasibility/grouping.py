@@ -1,8 +1,8 @@
 """Builds a placement problem from nodes and pods, grouping pods that schedule identically.
 
-A pod's *shape* is everything that a filter reads from it. It excludes the image, the environment
-and the name of the token volume. For a pending pod without an owner, labels that no rule refers to
-are ignored too.
+A pod's scheduling signature is everything that a filter reads from it. It excludes the image, the
+environment and the name of the token volume. For a pending pod without an owner, labels that no
+rule refers to are ignored too.
 """
 
 from __future__ import annotations
@@ -54,22 +54,25 @@ def build_problem(
     def complete(group: PodGroup, is_new: bool = True) -> PodGroup:
         return with_volume_requirements(admit(group, is_new), storage)
 
-    alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
+    by_signature: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     by_identity: dict[Hashable, list[Pod]] = {}
     for pod in pods:
         if pod.status.phase in ("Succeeded", "Failed"):
             continue
-        parts = _identity_key(pod)
-        if parts not in by_identity:
+        identity = _identity_key(pod)
+        if identity not in by_identity:
+            # A pod without a UID has not been created yet.
             group = complete(_single_pod_group(pod), not pod.metadata.uid)
             key = (group.name, group.labels, bool(pod.spec.node_name), scheduling_signature(group))
-            by_identity[parts] = alike.setdefault(key, (group, []))[1]
-        by_identity[parts].append(pod)
+            by_identity[identity] = by_signature.setdefault(key, (group, []))[1]
+        by_identity[identity].append(pod)
     given = [complete(group) for group in groups]
-    visible_labels = _build_label_projection([*given, *(group for group, _ in alike.values())])
+    visible_labels = _build_label_projection(
+        [*given, *(group for group, _ in by_signature.values())]
+    )
     running: dict[str, list[RunningPod]] = {}
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
-    for group, members in alike.values():
+    for group, members in by_signature.values():
         if members[0].spec.node_name:
             group = _with_count_and_name(group, members)
             for pod in members:
@@ -83,16 +86,18 @@ def build_problem(
                 scheduling_signature(group),
             )
             waiting.setdefault(waiting_key, (group, []))[1].extend(members)
-    rooms = []
+    capacities = []
     for node in sorted(nodes, key=lambda node: node.metadata.name):
         name = node.metadata.name
         limits = FrozenMap({} if storage is None else storage.attachable.get(name, {}))
         free = FrozenMap(
             {"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)}
         )
-        rooms.append(with_running_pods(NodeCapacity(node, free, (), limits), running.get(name, ())))
-    found = (_with_count_and_name(group, members) for group, members in waiting.values())
-    return PlacementProblem((*given, *found), tuple(rooms), whole)
+        capacities.append(
+            with_running_pods(NodeCapacity(node, free, (), limits), running.get(name, ()))
+        )
+    pending = (_with_count_and_name(group, members) for group, members in waiting.values())
+    return PlacementProblem((*given, *pending), tuple(capacities), whole)
 
 
 def with_volume_requirements(group: PodGroup, storage: StorageIndex | None) -> PodGroup:
@@ -102,13 +107,14 @@ def with_volume_requirements(group: PodGroup, storage: StorageIndex | None) -> P
 
 
 def with_running_pods(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapacity:
-    """Return the node with its pods replaced by ``running``, and its free capacity updated."""
-    now, free = tuple(running), dict(room.free)
-    for sign, pods in ((1, room.running), (-1, now)):
+    """Return the node ``room`` with these pods instead, and its free capacity updated."""
+    new_pods, free = tuple(running), dict(room.free)
+    # Give back the requests of the old pods, and subtract those of the new ones.
+    for sign, pods in ((1, room.running), (-1, new_pods)):
         for pod in pods:
             for name, amount in pod.group.requests.items():
                 free[name] = free.get(name, 0) + sign * amount
-    return NodeCapacity(room.node, FrozenMap(free), now, room.attachable)
+    return NodeCapacity(room.node, FrozenMap(free), new_pods, room.attachable)
 
 
 def scheduling_signature(group: PodGroup) -> Hashable:
@@ -124,15 +130,15 @@ def scheduling_signature(group: PodGroup) -> Hashable:
 
 
 def _identity_key(pod: Pod) -> Hashable:
-    """Return a cheap key from the identity of a pod's fields. Pods with equal keys are alike."""
+    """Return a cheap key from the id() of a pod's fields. Equal keys imply the same group."""
     meta, spec = pod.metadata, pod.spec
-    shared = (
+    by_id = (
         *(meta.labels, meta.owner_references, meta.annotations, spec.rest, spec.overhead),
         *(spec.containers, spec.init_containers, spec.resources, spec.node_selector),
         *(spec.tolerations, spec.affinity, spec.topology_spread_constraints),
     )
-    own = (meta.namespace, spec.priority, spec.scheduler_name, not spec.node_name)
-    return (*map(id, shared), *own, not meta.uid, meta.deletion_timestamp is None)
+    by_value = (meta.namespace, spec.priority, spec.scheduler_name, not spec.node_name)
+    return (*map(id, by_id), *by_value, not meta.uid, meta.deletion_timestamp is None)
 
 
 def _single_pod_group(pod: Pod) -> PodGroup:
@@ -153,10 +159,10 @@ def is_tied_to_node(pod: Pod) -> bool:
 
 
 def _with_count_and_name(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
-    """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 like it``."""
+    """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 similar``."""
     name = format_object_name("Pod", group.namespace, pods[0].metadata.name)
-    alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} similar"
-    return evolve(group, name=group.name or alike, count=len(pods))
+    fallback_name = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} similar"
+    return evolve(group, name=group.name or fallback_name, count=len(pods))
 
 
 def _build_label_projection(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
@@ -173,6 +179,7 @@ def _build_label_projection(groups: Iterable[PodGroup]) -> Callable[[PodGroup], 
                 values.setdefault(key, set()).add(value)
             for each in selector.match_expressions:
                 values.setdefault(each.key, set()).update(each.values)
+    # Drop the keys that no rule reads, and merge the values that no selector names.
     return lambda group: tuple(
         (key, value if key in compared or value in values[key] else None)
         for key, value in group.labels.items()

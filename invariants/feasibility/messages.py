@@ -24,7 +24,11 @@ class CapacityDetails(NamedTuple):
 class TopologyRuleDetails(NamedTuple):
     """The details of an ``affinity``, ``anti-affinity`` or ``topology spread`` constraint.
 
-    ``limit`` is the spread's maxSkew, or the matching pods that anti-affinity allows in a domain.
+    - ``rule``: which of the three it is.
+    - ``owners``: the names of the workloads that declare it.
+    - ``key``, ``domains``: its topology key, and the number of domains.
+    - ``limit``: the spread's maxSkew, or the matching pods that anti-affinity allows in a domain.
+    - ``remark``: text to append to its description.
     """
 
     rule: str
@@ -50,11 +54,11 @@ def format_demand(group: PodGroup) -> str:
 
 def format_capacity(resource: str, free: Sequence[int]) -> str:
     """Format a capacity as ``free cpu: 12 in total on 3 nodes, at most 4 on one node``."""
-    total, most = sum(free), max(free, default=0)
-    in_all = format_resource_quantity(resource, total)
+    total, largest = sum(free), max(free, default=0)
+    total_text = format_resource_quantity(resource, total)
     return attach_facts(
-        f"free {resource}: {in_all} in total on {format_count(len(free), 'node')}, at most "
-        f"{format_resource_quantity(resource, most)} on one node",
+        f"free {resource}: {total_text} in total on {format_count(len(free), 'node')}, at most "
+        f"{format_resource_quantity(resource, largest)} on one node",
         details=CapacityDetails(resource, free),
     )
 
@@ -71,4 +75,5 @@ def format_node_names(problem: PlacementProblem, nodes: Collection[int]) -> str:
     if len(nodes) == len(problem.nodes) > 1:
         return f"any of the {len(nodes):,} nodes"
     first = [problem.nodes[n].name for n in islice(nodes, 4)]
+    # The padding is only counted, never shown.
     return format_names(first + [""] * (len(nodes) - len(first)), "more nodes")

@@ -69,13 +69,13 @@ def check_node_loss(
     - ``preempt``: allow preemption, as in :func:`check_with_preemption`.
     """
     left = left or start_deadline(20)
-    done, open_case = 0, None
+    feasible_cases, undecided = 0, None
     if isinstance(lose, str):
         zones = _topology_domain_losses(problem, lose)
-        when, cases = f"after losing any one {lose}", len(zones)
+        scenario, cases = f"after losing any one {lose}", len(zones)
     else:
         lose = min(lose, len(problem.nodes))
-        when, cases = (
+        scenario, cases = (
             f"after losing any {format_count(lose, 'node')}",
             comb(len(problem.nodes), lose),
         )
@@ -84,39 +84,44 @@ def check_node_loss(
             None if isinstance(lose, str) else _FirstFitRepair.of(problem, lose, not_ready, left)
         )
         if repair is not None and repair.is_never_needed:
-            return ScenarioResult(Feasible(by="spare places"), when, cases=cases)
+            return ScenarioResult(Feasible(by="spare places"), scenario, cases=cases)
         losses = zones if isinstance(lose, str) else _node_set_losses(problem, lose, left)
         for description, names, weight in losses:
             check_deadline(left)
             if repair is None or not repair.works(names):
                 remaining = without_nodes(problem, names, not_ready=not_ready)
-                case_deadline = left if done + weight == cases else share_of_deadline(left, 0.6)
+                # The last case gets all the remaining time.
+                case_deadline = (
+                    left if feasible_cases + weight == cases else share_of_deadline(left, 0.6)
+                )
                 answer = (
                     check_with_preemption(remaining, case_deadline).answer
                     if preempt
                     else decide_feasibility(remaining, left=case_deadline)
                 )
                 if isinstance(answer, Infeasible):
-                    return ScenarioResult(answer, f"after losing {description}", names, done)
+                    return ScenarioResult(
+                        answer, f"after losing {description}", names, feasible_cases
+                    )
                 if isinstance(answer, Undecided):
-                    open_case = open_case or ScenarioResult(
+                    undecided = undecided or ScenarioResult(
                         answer, f"after losing {description}", names
                     )
                     continue
-            done += weight
+            feasible_cases += weight
     except OutOfTime:
-        open_case = open_case or ScenarioResult(Undecided(TIMEOUT_REASON), when)
-    return evolve(open_case or ScenarioResult(Feasible(), when), cases=done)
+        undecided = undecided or ScenarioResult(Undecided(TIMEOUT_REASON), scenario)
+    return evolve(undecided or ScenarioResult(Feasible(), scenario), cases=feasible_cases)
 
 
 def _topology_domain_losses(problem: PlacementProblem, key: str) -> list[NodeLoss]:
     names: dict[str, list[str]] = defaultdict(list)
-    for room in problem.nodes:
-        if (value := topology_domain(room.node, key)) is not None:
-            names[value].append(room.name)
+    for node_info in problem.nodes:
+        if (value := topology_domain(node_info.node, key)) is not None:
+            names[value].append(node_info.name)
     return [
-        (f"{key}={value} ({format_count(len(own), 'node')})", tuple(own), 1)
-        for value, own in sorted(names.items(), key=lambda each: (-len(each[1]), each[0]))
+        (f"{key}={value} ({format_count(len(members), 'node')})", tuple(members), 1)
+        for value, members in sorted(names.items(), key=lambda each: (-len(each[1]), each[0]))
     ]
 
 
@@ -127,97 +132,122 @@ def _node_set_losses(problem: PlacementProblem, size: int, left: TimeLeft) -> It
     that contain the first one.
     """
     signature = _build_node_signature(problem)
-    alike: dict[Hashable, list[str]] = defaultdict(list)
-    for room in sorted(
+    by_signature: dict[Hashable, list[str]] = defaultdict(list)
+    for node_info in sorted(
         problem.nodes, key=lambda r: (-r.node.status.allocatable.get("cpu", 0), -len(r.running))
     ):
         check_deadline(left)
-        alike[signature(room)].append(room.name)
-    classes = list(alike.values())
-    names = [name for own in classes for name in own]
-    of = [number for number, own in enumerate(classes) for _ in own]
-    ends = list(accumulate(map(len, classes)))
-    for at in range(0, len(names), size) if size > 1 and len(classes) > 30 else ():
-        lost = tuple(names[min(at, len(names) - size) :][:size])
+        by_signature[signature(node_info)].append(node_info.name)
+    classes = list(by_signature.values())
+    names = [name for members in classes for name in members]
+    class_of = [number for number, members in enumerate(classes) for _ in members]
+    class_ends = list(accumulate(map(len, classes)))
+    # The first pass has weight 0, because the full enumeration below counts these sets.
+    for start in range(0, len(names), size) if size > 1 and len(classes) > 30 else ():
+        lost = tuple(names[min(start, len(names) - size) :][:size])
         yield format_names(lost, "more nodes"), lost, 0
     chosen = list(range(size))
     while True:
         lost = tuple(names[n] for n in chosen)
-        taken = Counter(of[n] for n in chosen).items()
+        lost_by_class = Counter(class_of[n] for n in chosen).items()
         yield (
             format_names(lost, "more nodes"),
             lost,
-            prod(comb(len(classes[c]), n) for c, n in taken),
+            prod(comb(len(classes[c]), n) for c, n in lost_by_class),
         )
         # Advance the last position that can move to the next class. The later positions follow it.
-        while chosen and ends[of[chosen[-1]]] + size - len(chosen) >= len(names):
+        while chosen and class_ends[class_of[chosen[-1]]] + size - len(chosen) >= len(names):
             chosen.pop()
         if not chosen:
             return
-        first = ends[of[chosen.pop()]]
+        first = class_ends[class_of[chosen.pop()]]
         chosen += range(first, first + size - len(chosen))
 
 
 def _build_node_signature(problem: PlacementProblem) -> Callable[[NodeCapacity], Hashable]:
-    """Return a function that gives a node's signature. Nodes with equal ones are
-    interchangeable.
-    """
-    named: dict[str, set[str]] = defaultdict(set)
-    keys: set[str] = set()
-    compared: set[str] = set()
-    running = dict.fromkeys(pod.group for room in problem.nodes for pod in room.running)
+    """Return a function that gives interchangeable nodes the same signature."""
+    selected_values: dict[str, set[str]] = defaultdict(set)
+    topology_keys: set[str] = set()
+    numeric_keys: set[str] = set()
+    running = dict.fromkeys(pod.group for node_info in problem.nodes for pod in node_info.running)
     for group in (*problem.groups, *running):
         spec = group.spec
-        keys.update(t.topology_key for t in (*anti_affinity_of(spec), *problem.terms(group)))
-        keys.update(spread.topology_key for spread in problem.spreads(group))
+        topology_keys.update(
+            t.topology_key for t in (*anti_affinity_of(spec), *problem.terms(group))
+        )
+        topology_keys.update(spread.topology_key for spread in problem.spreads(group))
         for key, value in (*spec.node_selector.items(), ("metadata.name", spec.node_name)):
-            named[key].add(value)
+            selected_values[key].add(value)
         reaches = [claim.reach for claim in group.claims]
         reaches += [volume.reach for claim in group.claims for volume in claim.choices or ()]
         for term in chain(node_affinity_terms(spec) or (), *chain(*reaches)):
             for each in (*term.match_expressions, *term.match_fields):
-                named[each.key].update(each.values)
+                selected_values[each.key].update(each.values)
                 if each.operator in ("Gt", "Lt"):
-                    compared.add(each.key)
+                    numeric_keys.add(each.key)
     sizes = Counter(
-        (key, topology_domain(room.node, key)) for key in keys for room in problem.nodes
+        (key, topology_domain(node_info.node, key))
+        for key in topology_keys
+        for node_info in problem.nodes
     )
 
-    def seen(room: NodeCapacity) -> Hashable:
+    def signature(node_info: NodeCapacity) -> Hashable:
         labels = tuple(
-            (key, value if key in compared or value in named[key] else None)
-            for key, value in (*room.node.metadata.labels.items(), ("metadata.name", room.name))
-            if key in named
+            (key, value if key in numeric_keys or value in selected_values[key] else None)
+            for key, value in (
+                *node_info.node.metadata.labels.items(),
+                ("metadata.name", node_info.name),
+            )
+            if key in selected_values
         )
-        domains = ((key, topology_domain(room.node, key)) for key in keys)
+        domains = ((key, topology_domain(node_info.node, key)) for key in topology_keys)
+        # A domain with a single node does not distinguish that node from other such nodes.
         shared = frozenset(pair for pair in domains if pair[1] is None or sizes[pair] > 1)
-        pods = frozenset(Counter(pod.group for pod in room.running).items())
-        return labels, shared, pods, room.free, room.attachable, taints_of(room.node)
+        pods = frozenset(Counter(pod.group for pod in node_info.running).items())
+        return labels, shared, pods, node_info.free, node_info.attachable, taints_of(node_info.node)
 
-    return seen
+    return signature
 
 
 class _FirstFitRepair:
     """A base placement that is repaired by first fit after each loss, and then restored.
 
-    It excludes pending pods whose placement depends on order. They are placed after each loss.
+    - ``checker``: holds the base placement.
+    - ``deferred``: the pending groups whose placement depends on order. They are left out of the
+      base placement, and placed after each loss.
+    - ``removals_by_node``: the steps that empty each node.
+    - ``names``: the nodes, with the most free CPU first.
+    - ``last_node``: for each group, the index in ``names`` of the node that it last used.
+    - ``zone_counters``: the anti-affinity counters whose domains can have several nodes.
+    - ``always_fit``: the groups that have enough spare nodes for any loss.
+    - ``is_never_needed``: whether that is true of all groups.
     """
 
     @classmethod
     def of(
         cls, problem: PlacementProblem, size: int, not_ready: bool, left: TimeLeft
     ) -> _FirstFitRepair | None:
-        groups = {*problem.groups, *(pod.group for room in problem.nodes for pod in room.running)}
+        """Build the base placement for losses of ``size`` nodes, or return None if it fails.
+
+        It is not attempted with unbound claims, or with topology spread if the lost nodes remain as
+        not ready.
+        """
+        groups = {
+            *problem.groups,
+            *(pod.group for node_info in problem.nodes for pod in node_info.running),
+        }
         if not_ready and any(map(problem.spreads, groups)):
             return None
         if any(claim.choices for group in groups for claim in group.claims):
             return None
-        later = [g for g in problem.groups if problem.terms(g) or problem.spreads(g)]
-        first = tuple(g for g in problem.groups if not (problem.terms(g) or problem.spreads(g)))
-        answer = decide_feasibility(
-            evolve(problem, groups=first), left=share_of_deadline(left, 0.3), explain=False
+        deferred = [g for g in problem.groups if problem.terms(g) or problem.spreads(g)]
+        base_groups = tuple(
+            g for g in problem.groups if not (problem.terms(g) or problem.spreads(g))
         )
-        return cls(problem, answer, later, size, left) if isinstance(answer, Feasible) else None
+        answer = decide_feasibility(
+            evolve(problem, groups=base_groups), left=share_of_deadline(left, 0.3), explain=False
+        )
+        return cls(problem, answer, deferred, size, left) if isinstance(answer, Feasible) else None
 
     def __init__(
         self,
@@ -227,89 +257,109 @@ class _FirstFitRepair:
         size: int,
         left: TimeLeft,
     ) -> None:
-        self.placing, self.later, self.left = PlacementChecker(problem, left), later, left
-        self.on = {r.name: [removal_step(pod, r.name) for pod in r.running] for r in problem.nodes}
+        self.checker, self.deferred, self.left = PlacementChecker(problem, left), later, left
+        self.removals_by_node = {
+            r.name: [removal_step(pod, r.name) for pod in r.running] for r in problem.nodes
+        }
         for step in placed.steps:
             check_deadline(left)
-            self.placing.place(step.group, step.node, step.count)
-            self.on[step.node].append(PlacementStep(step.group, step.node, -step.count))
-        self.names = sorted(self.on, key=lambda name: -self.placing.free[name].get("cpu", 0))
-        self.at: dict[PodGroup, int] = {}
-        pods = sorted(
-            -sum(s.count for s in own if needs_rescheduling(s.group)) for own in self.on.values()
+            self.checker.place(step.group, step.node, step.count)
+            self.removals_by_node[step.node].append(
+                PlacementStep(step.group, step.node, -step.count)
+            )
+        self.names = sorted(
+            self.removals_by_node, key=lambda name: -self.checker.free[name].get("cpu", 0)
         )
-        spare = size + sum(pods[len(pods) - size :]) + sum(group.count for group in later)
+        self.last_node: dict[PodGroup, int] = {}
+        pods_per_node = sorted(
+            -sum(s.count for s in removals if needs_rescheduling(s.group))
+            for removals in self.removals_by_node.values()
+        )
+        # The most nodes that a loss can rule out: the lost ones, and one for each pod to place.
+        spare = (
+            size
+            + sum(pods_per_node[len(pods_per_node) - size :])
+            + sum(group.count for group in later)
+        )
         groups = Counter(
-            s.group for own in self.on.values() for s in own if needs_rescheduling(s.group)
+            s.group
+            for removals in self.removals_by_node.values()
+            for s in removals
+            if needs_rescheduling(s.group)
         )
         groups.update(later)
         for group in groups:
-            self.placing.pods(group)
-        self.wide = {
-            tally
+            self.checker.pods(group)
+        self.zone_counters = {
+            counter
             for group in groups
-            for tally in self.placing.pods(group).apart
-            if len(tally.domains.nodes) < len(tally.domains.of)
+            for counter in self.checker.pods(group).apart
+            if len(counter.domains.nodes) < len(counter.domains.of)
         }
-        pays = [group for group, nodes in groups.items() if size > 1 or nodes > spare / 4]
-        self.safe = {group for group in pays if self._has_places(group, spare)}
-        self.is_never_needed = len(self.safe) == len(groups)
+        # If only one node is lost, first fit is cheaper than this check for a group with few pods.
+        worth_checking = [group for group, nodes in groups.items() if size > 1 or nodes > spare / 4]
+        self.always_fit = {group for group in worth_checking if self._has_spare_nodes(group, spare)}
+        self.is_never_needed = len(self.always_fit) == len(groups)
 
-    def _has_places(self, group: PodGroup, spare: int) -> bool:
+    def _has_spare_nodes(self, group: PodGroup, spare: int) -> bool:
         """Return whether ``spare`` nodes accept a pod of the group, in each of its spread domains.
 
         Each lost node and each moved pod rules out at most one of them, and the emptiest domain
         always accepts a pod. The pod therefore fits after any loss.
         """
         check_deadline(self.left)
-        pods = self.placing.pods(group)
+        pods = self.checker.pods(group)
         if pods.near or len(pods.spread) > 1 or any(claim.one_pod for claim in group.claims):
             return False
-        if not self.wide.isdisjoint((*pods.apart, *pods.counted_by)):
+        if not self.zone_counters.isdisjoint((*pods.apart, *pods.counted_by)):
             return False
-        parts: list[Iterable[str]] = [self.names]
-        for spread, tally in pods.spread:
-            of, sizes = tally.domains.of, tally.domains.nodes
+        node_sets: list[Iterable[str]] = [self.names]
+        for spread, counter in pods.spread:
+            domain_of, sizes = counter.domains.of, counter.domains.nodes
             if len(sizes) < (spread.min_domains or 1) or min(sizes.values()) < spare:
                 return False
-            parts = [_nodes_in_domain(value, of, self.names) for value in sizes]
-        for part in parts:
-            places = (name for name in part if not self.placing.objection_of_node(group, name))
-            if next(islice(places, spare - 1, None), None) is None:
+            node_sets = [_nodes_in_domain(value, domain_of, self.names) for value in sizes]
+        for node_set in node_sets:
+            accepting = (
+                name for name in node_set if not self.checker.objection_of_node(group, name)
+            )
+            if next(islice(accepting, spare - 1, None), None) is None:
                 return False
         return True
 
     def works(self, names: Sequence[str]) -> bool:
         """Return whether first fit can place every pod after these nodes are lost."""
-        placing = self.placing
-        steps = [step for name in names for step in self.on[name]]
+        checker = self.checker
+        steps = [step for name in names for step in self.removals_by_node[name]]
         waiting = [(step.group, -step.count) for step in steps if needs_rescheduling(step.group)]
-        waiting += [(group, group.count) for group in self.later]
-        waiting = [each for each in waiting if each[0] not in self.safe]
+        waiting += [(group, group.count) for group in self.deferred]
+        waiting = [each for each in waiting if each[0] not in self.always_fit]
         if not waiting:
             return True
-        waiting.sort(key=lambda w: (bool(placing.pods(w[0]).near), -w[0].requests.get("cpu", 0)))
-        placing.take(steps)
+        waiting.sort(key=lambda w: (bool(checker.pods(w[0]).near), -w[0].requests.get("cpu", 0)))
+        checker.take(steps)
         for name in names:
-            placing.set_gone(name, True)
+            checker.set_gone(name, True)
         works = all(self._place(group, steps) for group, pods in waiting for _ in range(pods))
         for name in names:
-            placing.set_gone(name, False)
-        placing.undo(steps)
+            checker.set_gone(name, False)
+        checker.undo(steps)
         return works
 
     def _place(self, group: PodGroup, steps: list[PlacementStep]) -> bool:
         """Place one pod on the next node that accepts it, starting from the group's last node."""
         check_deadline(self.left)
-        first = self.at.get(group, len(self.at) % len(self.names))
-        for at in chain(range(first, len(self.names)), range(first)):
-            if self.placing.objection(group, self.names[at]) is None:
-                self.placing.place(group, self.names[at])
-                steps.append(PlacementStep(group, self.names[at]))
-                self.at[group] = at
+        first = self.last_node.get(group, len(self.last_node) % len(self.names))
+        for index in chain(range(first, len(self.names)), range(first)):
+            if self.checker.objection(group, self.names[index]) is None:
+                self.checker.place(group, self.names[index])
+                steps.append(PlacementStep(group, self.names[index]))
+                self.last_node[group] = index
                 return True
         return False
 
 
-def _nodes_in_domain(value: str, of: Mapping[str, str], names: Iterable[str]) -> Iterator[str]:
-    return (name for name in names if of.get(name) == value)
+def _nodes_in_domain(
+    value: str, domain_of: Mapping[str, str], names: Iterable[str]
+) -> Iterator[str]:
+    return (name for name in names if domain_of.get(name) == value)

@@ -23,12 +23,20 @@ from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.plurals import format_count
 
 SearchMove = tuple[PlacementStep, ...]
+"""Steps that are taken together, such as the removal of victims and one placement."""
 
 
 class OrderSearch:
     """A backtracking search over placements and removals.
 
-    ``waiting`` counts the pending pods by group. ``hints`` are the steps to try first.
+    - ``placing``: the placement checker, which holds the current state.
+    - ``left``: the deadline.
+    - ``names``, ``at``: all node names, and the index of the node last tried.
+    - ``waiting``: the number of pending pods by group.
+    - ``hints``: the placements to try first, as pods by group and node.
+    - ``path``: the steps taken so far.
+    - ``stuck``: the longest path after which a pod had no further node to try, and that pod's
+      group.
     """
 
     def __init__(
@@ -44,7 +52,7 @@ class OrderSearch:
         for group in waiting:
             self.wait(group, group.count)
         self.hints: dict[PodGroup, Counter[str]] = defaultdict(Counter)
-        self._kinds: dict[PodGroup, PodGroup] = {}
+        self._hint_keys: dict[PodGroup, PodGroup] = {}
         for step in hints:
             self._hints_of(step.group)[step.node] += step.count
         self.path: list[PlacementStep] = []
@@ -75,10 +83,10 @@ class OrderSearch:
         check_deadline(self.left)
         hints, first = self._hints_of(group), self.at
         yield from (name for name, pods in hints.items() if pods > 0)
-        for at in chain(range(first, len(self.names)), range(first)):
-            if hints[self.names[at]] <= 0:
-                self.at = at
-                yield self.names[at]
+        for index in chain(range(first, len(self.names)), range(first)):
+            if hints[self.names[index]] <= 0:
+                self.at = index
+                yield self.names[index]
 
     def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[SearchMove]:
         """Yield a move for each node that currently accepts a pod of the group."""
@@ -93,12 +101,13 @@ class OrderSearch:
 
         The placement checker is restored afterwards. Raises ``OutOfTime`` at the deadline.
         """
-        found = find_move_order(self._made, self.is_done, self.left)
-        return None if found is None else tuple(chain(*found))
+        moves = find_move_order(self._try_moves, self.is_done, self.left)
+        return None if moves is None else tuple(chain(*moves))
 
     def dead_end(self, rule: str, left: TimeLeft) -> Infeasible:
-        """Explain why the longest order found is stuck. ``rule`` describes the limit on
-        removals.
+        """Explain why the longest order found is stuck.
+
+        ``rule`` describes the limit on removals.
         """
         assert self.stuck is not None
         steps, group = self.stuck
@@ -113,11 +122,13 @@ class OrderSearch:
         return Infeasible((rule, *reasons), summary=summary, by="search")
 
     def _hints_of(self, group: PodGroup) -> Counter[str]:
-        if group not in self._kinds:
-            self._kinds[group] = evolve(group, name="", count=0)
-        return self.hints[self._kinds[group]]
+        """Return a group's hints, which groups that differ only in name and count share."""
+        if group not in self._hint_keys:
+            self._hint_keys[group] = evolve(group, name="", count=0)
+        return self.hints[self._hint_keys[group]]
 
-    def _made(self) -> Generator[SearchMove]:
+    def _try_moves(self) -> Generator[SearchMove]:
+        """Apply each possible move, yield it, and revert it."""
         for move in self.moves():
             self._take(move, 1)
             self.path += move

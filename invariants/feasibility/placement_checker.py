@@ -43,8 +43,8 @@ from wavetank.model.api.selectors import LabelSelector
 
 def _add_count(counts: dict[Any, int], key: Hashable, count: int) -> None:
     """Add ``count`` to ``counts[key]``, and delete the key if the sum is zero."""
-    counts[key] = now = counts.get(key, 0) + count
-    if not now:
+    counts[key] = total = counts.get(key, 0) + count
+    if not total:
         del counts[key]
 
 
@@ -91,8 +91,8 @@ class DomainCounter:
 
     def least(self, min_domains: int | None) -> int:
         """Return the smallest count of any domain, or 0 if there are fewer than ``min_domains``."""
-        is_full = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
-        return min(self.levels) if is_full else 0
+        has_no_empty_domain = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
+        return min(self.levels) if has_no_empty_domain else 0
 
 
 @define(eq=False)
@@ -116,63 +116,79 @@ class GroupState:
 class PlacementChecker:
     """A mutable cluster in which pods are checked, placed and removed.
 
-    The constructor raises ``OutOfTime`` at the deadline.
+    - ``rooms``: each node as the problem describes it, by name.
+    - ``free``: the current free resources of each node.
+    - ``gone``: the nodes that have been removed from the cluster.
+
+    In the methods, ``name`` is the name of a node. The constructor raises ``OutOfTime`` at the
+    deadline ``left``.
     """
 
     def __init__(self, problem: PlacementProblem, left: TimeLeft = no_deadline) -> None:
         self.problem = problem
-        self.rooms = {room.name: room for room in problem.nodes}
-        self.free = {room.name: dict(room.free.items()) for room in problem.nodes}
+        self.rooms = {node_info.name: node_info for node_info in problem.nodes}
+        self.free = {node_info.name: dict(node_info.free.items()) for node_info in problem.nodes}
         self.gone: set[str] = set()
         self._pods: dict[PodGroup, GroupState] = {}
         self._domains: dict[Hashable, TopologyDomains] = {}
-        self._tallies: dict[Hashable, DomainCounter] = {}
-        self._pods_with: dict[Label | None, list[GroupState]] = defaultdict(list)
-        self._tallies_of: dict[Label | None, list[DomainCounter]] = defaultdict(list)
+        self._counters: dict[Hashable, DomainCounter] = {}
+        # Two indexes by label. The label None lists all groups, and the counters that may match
+        # any.
+        self._groups_by_label: dict[Label | None, list[GroupState]] = defaultdict(list)
+        self._counters_by_label: dict[Label | None, list[DomainCounter]] = defaultdict(list)
         self._ports: dict[str, dict[HostPort, int]] = defaultdict(dict)
         self._attached: dict[tuple[str, str], dict[ClaimRequirements, int]] = defaultdict(dict)
-        self._users: dict[ClaimRequirements, int] = {}
-        self._bound: dict[tuple[ClaimRequirements, str], list[UnboundVolume]] = defaultdict(list)
-        self._taken: set[UnboundVolume] = set()
-        for name, room in self.rooms.items():
+        self._claim_users: dict[ClaimRequirements, int] = {}
+        # By claim and node. The node is "" unless each pod has its own claim.
+        self._bound_volumes: dict[tuple[ClaimRequirements, str], list[UnboundVolume]] = defaultdict(
+            list
+        )
+        self._taken_volumes: set[UnboundVolume] = set()
+        for name, node_info in self.rooms.items():
             check_deadline(left)
-            for pod in room.running:
-                self._count(self.pods(pod.group), name, 1)
+            for pod in node_info.running:
+                self._update_counts(self.pods(pod.group), name, 1)
 
     def pods(self, group: PodGroup) -> GroupState:
         """Return the state of a group's pods, creating it on first use."""
-        found = self._pods.get(group)
-        if found is None:
-            found = self._pods[group] = GroupState(group)
+        state = self._pods.get(group)
+        if state is None:
+            state = self._pods[group] = GroupState(group)
             for label in (None, *group.labels.items()):
-                self._pods_with[label].append(found)
-                found.counted_by += [t for t in self._tallies_of[label] if t.counts(group)]
-            space, terms = group.namespace, self.problem.terms(group)
-            found.apart = [self._of_terms((t,), t, space) for t in anti_affinity_of(group.spec)]
-            found.near = [self._of_terms(terms, term, space) for term in terms]
-            found.spread = [(s, self._of_spread(s, group)) for s in self.problem.spreads(group)]
-        return found
+                self._groups_by_label[label].append(state)
+                state.counted_by += [t for t in self._counters_by_label[label] if t.counts(group)]
+            namespace, terms = group.namespace, self.problem.terms(group)
+            state.apart = [
+                self._affinity_counter((t,), t, namespace) for t in anti_affinity_of(group.spec)
+            ]
+            state.near = [self._affinity_counter(terms, term, namespace) for term in terms]
+            state.spread = [
+                (s, self._spread_counter(s, group)) for s in self.problem.spreads(group)
+            ]
+        return state
 
     def selected(self, selector: LabelSelector | None) -> list[GroupState]:
         """Return a small superset of the groups that the selector matches."""
         return [
-            pods for label in selector_index_labels(selector) for pods in self._pods_with[label]
+            pods
+            for label in selector_index_labels(selector)
+            for pods in self._groups_by_label[label]
         ]
 
-    def _of_terms(
-        self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
+    def _affinity_counter(
+        self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, namespace: str
     ) -> DomainCounter:
         """Return the counter of pods that match all ``terms``, over the domains of ``term``."""
-        return self._tally(
-            (terms, space),
-            self._over(term.topology_key, None, lambda room: True),
+        return self._counter_for(
+            (terms, namespace),
+            self._domains_for(term.topology_key, None, lambda node_info: True),
             term.label_selector,
             lambda other: all(
-                affinity_term_matches(t, space, other.namespace, other.labels) for t in terms
+                affinity_term_matches(t, namespace, other.namespace, other.labels) for t in terms
             ),
         )
 
-    def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> DomainCounter:
+    def _spread_counter(self, spread: TopologySpreadConstraint, group: PodGroup) -> DomainCounter:
         spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
         affinity_key = spread.node_affinity_policy == "Honor" and (
             spec.node_selector,
@@ -180,87 +196,95 @@ class PlacementChecker:
         )
         tolerations_key = spread.node_taints_policy == "Honor" and spec.tolerations
 
-        def has_a_say(room: NodeCapacity) -> bool:
-            keyed = all(topology_domain(room.node, key) is not None for key in keys)
-            return keyed and is_eligible_for_spread(spread, group, room.node)
+        def is_eligible(node_info: NodeCapacity) -> bool:
+            has_all_keys = all(topology_domain(node_info.node, key) is not None for key in keys)
+            return has_all_keys and is_eligible_for_spread(spread, group, node_info.node)
 
-        return self._tally(
+        return self._counter_for(
             (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
-            self._over(spread.topology_key, (keys, affinity_key, tolerations_key), has_a_say),
+            self._domains_for(
+                spread.topology_key, (keys, affinity_key, tolerations_key), is_eligible
+            ),
             spread.label_selector,
-            lambda it: (
-                not it.stopping and counts_for_spread(spread, it.namespace, it.labels, group)
+            lambda other: (
+                not other.stopping
+                and counts_for_spread(spread, other.namespace, other.labels, group)
             ),
         )
 
-    def _over(
+    def _domains_for(
         self, key: str, cache_key: Hashable, counts: Callable[[NodeCapacity], bool]
     ) -> TopologyDomains:
+        """Return the domains of a topology key over the eligible nodes, cached."""
         if (key, cache_key) not in self._domains:
-            of = {
+            domain_of = {
                 name: value
-                for name, room in self.rooms.items()
-                if (value := topology_domain(room.node, key)) is not None and counts(room)
+                for name, node_info in self.rooms.items()
+                if (value := topology_domain(node_info.node, key)) is not None and counts(node_info)
             }
-            nodes = Counter(value for name, value in of.items() if name not in self.gone)
-            self._domains[key, cache_key] = TopologyDomains(key, of, nodes)
+            nodes = Counter(value for name, value in domain_of.items() if name not in self.gone)
+            self._domains[key, cache_key] = TopologyDomains(key, domain_of, nodes)
         return self._domains[key, cache_key]
 
-    def _tally(
+    def _counter_for(
         self,
         cache_key: Hashable,
         domains: TopologyDomains,
         selector: LabelSelector | None,
-        counts: Callable[[PodGroup], bool],
+        matches: Callable[[PodGroup], bool],
     ) -> DomainCounter:
-        found = self._tallies.get((cache_key, domains))
-        if found is None:
-            found = self._tallies[cache_key, domains] = DomainCounter(domains, counts)
+        """Return the cached counter for a constraint. A new one counts the pods placed so far."""
+        counter = self._counters.get((cache_key, domains))
+        if counter is None:
+            counter = self._counters[cache_key, domains] = DomainCounter(domains, matches)
             for label in selector_index_labels(selector):
-                self._tallies_of[label].append(found)
-                for pods in self._pods_with[label]:
-                    if counts(pods.group):
-                        pods.counted_by.append(found)
+                self._counters_by_label[label].append(counter)
+                for pods in self._groups_by_label[label]:
+                    if matches(pods.group):
+                        pods.counted_by.append(counter)
                         for name, count in pods.where.items():
-                            found.add(name, count)
-        return found
+                            counter.add(name, count)
+        return counter
 
     # -- the filters ------------------------------------------------------------------------------
 
     def objection(self, group: PodGroup, name: str) -> str | None:
         """Return why one more pod of the group cannot be placed on the node, or None if it can."""
-        return self.objection_of_node(group, name) or self._of_spreads(self.pods(group), name)
+        return self.objection_of_node(group, name) or self._check_spread(self.pods(group), name)
 
     def objection_of_node(self, group: PodGroup, name: str, count: int = 1) -> str | None:
         """Like :meth:`objection`, without topology spread and with resources for ``count`` pods."""
-        room = self.rooms.get(name)
-        if room is None or name in self.gone:
+        node_info = self.rooms.get(name)
+        if node_info is None or name in self.gone:
             return f"node {name} does not exist"
         free, spec = self.free[name], group.spec
         for resource, amount in group.requests.items():
             if amount * count > free.get(resource, 0):
                 return f"{name} has insufficient {resource} for {group.name}"
-        taint = find_blocking_taint(group, room.node)
+        taint = find_blocking_taint(group, node_info.node)
         if taint is not None:
             return f"{group.name} does not tolerate the taint {taint.key} of {name}"
         if spec.node_name not in ("", name):
             return f"{group.name} sets nodeName to {spec.node_name}"
-        if (spec.node_selector or spec.affinity) and not matches_node_selection(group, room.node):
+        if (spec.node_selector or spec.affinity) and not matches_node_selection(
+            group, node_info.node
+        ):
             return f"{name} does not match the node selector or affinity of {group.name}"
         for port in self.problem.ports(group):
             if any(map(port.clashes, self._ports[name])):
                 return f"host port {port.sentence()} is already in use on {name}"
-        of_claims = self._of_claims(group, room) if group.claims else None
-        return of_claims or self._of_affinity(self.pods(group), name)
+        claim_error = self._check_claims(group, node_info) if group.claims else None
+        return claim_error or self._check_affinity(self.pods(group), name)
 
-    def _of_affinity(self, pods: GroupState, name: str) -> str | None:
-        for tallies, is_own in ((pods.apart, True), (pods.counted_by, False)):
-            for tally in tallies:
-                key, value = tally.domains.key, tally.domains.of.get(name)
-                if value in (tally.number if is_own else tally.repel):
+    def _check_affinity(self, pods: GroupState, name: str) -> str | None:
+        for counters, is_own in ((pods.apart, True), (pods.counted_by, False)):
+            for counter in counters:
+                key, value = counter.domains.key, counter.domains.of.get(name)
+                if value in (counter.number if is_own else counter.repel):
                     return f"anti-affinity excludes {pods.group.name} from {key}={value}"
         if not pods.near or all(each.domains.of.get(name) in each.number for each in pods.near):
             return None
+        # The first matching pod may go anywhere, if it matches its own terms.
         is_first = all(
             name in each.domains.of and not each.number and each in pods.counted_by
             for each in pods.near
@@ -269,33 +293,36 @@ class PlacementChecker:
             None if is_first else f"{name} does not satisfy the pod affinity of {pods.group.name}"
         )
 
-    def _of_spreads(self, pods: GroupState, name: str) -> str | None:
-        for spread, tally in pods.spread:
-            value = tally.domains.of.get(name)
+    def _check_spread(self, pods: GroupState, name: str) -> str | None:
+        for spread, counter in pods.spread:
+            value = counter.domains.of.get(name)
             if value is None:
                 return (
                     f"{name} lacks a topologyKey label that {pods.group.name} requires for "
                     "topology spread"
                 )
-            here = tally.number.get(value, 0) + (tally in pods.counted_by)
-            if here - tally.least(spread.min_domains) > spread.max_skew:
+            new_count = counter.number.get(value, 0) + (counter in pods.counted_by)
+            if new_count - counter.least(spread.min_domains) > spread.max_skew:
                 return f"{pods.group.name} would exceed maxSkew in {spread.topology_key}={value}"
         return None
 
-    def _of_claims(self, group: PodGroup, room: NodeCapacity) -> str | None:
+    def _check_claims(self, group: PodGroup, node_info: NodeCapacity) -> str | None:
         for claim in group.claims:
             if claim.refusal:
                 return f"claim {claim.key} {claim.refusal}"
-            if claim.one_pod and claim in self._users:
+            if claim.one_pod and claim in self._claim_users:
                 return f"claim {claim.key} is ReadWriteOncePod and already in use"
-            reach_terms = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
-            if not all(matches_volume_affinity(each, room.node) for each in reach_terms):
-                return f"{room.name} cannot access the volume of claim {claim.key}"
-        for claim, volume in self._choose(group, room):
+            reach_terms = (
+                claim.reach,
+                *(each.reach for each in self._bound_volumes.get((claim, ""), ())),
+            )
+            if not all(matches_volume_affinity(each, node_info.node) for each in reach_terms):
+                return f"{node_info.name} cannot access the volume of claim {claim.key}"
+        for claim, volume in self._choose_volumes(group, node_info):
             if volume is None:
-                return f"{room.name} has no available volume for claim {claim.key}"
-        for driver, limit in room.attachable.items():
-            attached = self._attached[room.name, driver]
+                return f"{node_info.name} has no available volume for claim {claim.key}"
+        for driver, limit in node_info.attachable.items():
+            attached = self._attached[node_info.name, driver]
             additional = sum(
                 c.driver == driver and (c.each or c not in attached) for c in group.claims
             )
@@ -303,54 +330,57 @@ class PlacementChecker:
                 additional
                 and additional + sum(n if c.each else 1 for c, n in attached.items()) > limit
             ):
-                return f"{room.name} is at its volume attach limit for {driver}"
+                return f"{node_info.name} is at its volume attach limit for {driver}"
         return None
 
-    def _choose(
+    def _choose_volumes(
         self, group: PodGroup, room: NodeCapacity
     ) -> Iterator[tuple[ClaimRequirements, UnboundVolume | None]]:
         """For each unbound claim, yield the smallest free volume that the node can use, or None."""
         chosen: list[UnboundVolume | None] = []
         for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
-            if claim.choices is not None and (claim.each or claim not in self._users):
-                left = (v for v in claim.choices if v not in self._taken and v not in chosen)
+            if claim.choices is not None and (claim.each or claim not in self._claim_users):
+                available = (
+                    v for v in claim.choices if v not in self._taken_volumes and v not in chosen
+                )
                 chosen.append(
-                    next((v for v in left if matches_volume_affinity(v.reach, room.node)), None)
+                    next(
+                        (v for v in available if matches_volume_affinity(v.reach, room.node)), None
+                    )
                 )
                 yield claim, chosen[-1]
 
     # -- placing and removing pods ----------------------------------------------------------------
 
     def place(self, group: PodGroup, name: str, count: int = 1) -> None:
-        """Place ``count`` pods of the group on the node unchecked. A negative count removes
-        pods.
-        """
+        """Place ``count`` pods of the group on the node, unchecked. A negative count removes."""
         free = self.free[name]
         for resource, amount in group.requests.items():
             free[resource] = free.get(resource, 0) - amount * count
         for _ in range(count if group.claims else 0):
-            for claim, volume in self._choose(group, self.rooms[name]):
-                held = self._bound[claim, name if claim.each else ""]
-                if volume is not None and (claim.each or not held):
-                    held.append(volume)
-                    self._taken.add(volume)
-        self._count(self.pods(group), name, count)
+            for claim, volume in self._choose_volumes(group, self.rooms[name]):
+                volumes = self._bound_volumes[claim, name if claim.each else ""]
+                if volume is not None and (claim.each or not volumes):
+                    volumes.append(volume)
+                    self._taken_volumes.add(volume)
+        self._update_counts(self.pods(group), name, count)
+        # Release the volumes of removed pods. For a positive count, this tuple is empty.
         for claim in group.claims * -count:
-            held = self._bound[claim, name if claim.each else ""]
-            if held and (claim.each or claim not in self._users):
-                self._taken.remove(held.pop())
+            volumes = self._bound_volumes[claim, name if claim.each else ""]
+            if volumes and (claim.each or claim not in self._claim_users):
+                self._taken_volumes.remove(volumes.pop())
 
-    def _count(self, pods: GroupState, name: str, count: int) -> None:
+    def _update_counts(self, pods: GroupState, name: str, count: int) -> None:
         _add_count(pods.where, name, count)
-        for tally in pods.counted_by:
-            tally.add(name, count)
-        for tally in pods.apart:
-            if name in tally.domains.of:
-                _add_count(tally.repel, tally.domains.of[name], count)
+        for counter in pods.counted_by:
+            counter.add(name, count)
+        for counter in pods.apart:
+            if name in counter.domains.of:
+                _add_count(counter.repel, counter.domains.of[name], count)
         for port in pods.group.ports:
             _add_count(self._ports[name], port, count)
         for claim in pods.group.claims:
-            _add_count(self._users, claim, count)
+            _add_count(self._claim_users, claim, count)
             _add_count(self._attached[name, claim.driver], claim, count)
 
     def set_gone(self, name: str, is_gone: bool) -> None:
@@ -361,8 +391,7 @@ class PlacementChecker:
                 _add_count(domains.nodes, domains.of[name], -1 if is_gone else 1)
 
     def take(self, steps: Iterable[PlacementStep], left: TimeLeft = no_deadline) -> str | None:
-        """Apply the steps until one is rejected, and return the reason, or None if all are
-        accepted.
+        """Apply the steps until one is rejected, and return the reason, or None if none is.
 
         Pods without anti-affinity, spread constraints, host ports or claims are placed on a node in
         one batch, so a million cost the same as one. Raises ``OutOfTime`` at the deadline.
@@ -377,7 +406,9 @@ class PlacementChecker:
                 continue
             is_constrained = pods.apart or pods.spread or group.ports or group.claims
             for count in (1,) * step.count if is_constrained else (step.count,):
-                reason = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
+                reason = self.objection_of_node(group, name, count) or self._check_spread(
+                    pods, name
+                )
                 if reason is not None:
                     return reason
                 self.place(group, name, count)

@@ -62,10 +62,13 @@ def check_with_preemption(
 
 def possible_victims(problem: PlacementProblem, groups: Sequence[PodGroup]) -> list[PlacementStep]:
     """Return removal steps for the running pods that any of these groups can preempt."""
-    rank = max(map(preemption_threshold, groups), default=-inf)
-    rooms = problem.nodes
+    threshold = max(map(preemption_threshold, groups), default=-inf)
+    nodes = problem.nodes
     return [
-        removal_step(p, r.name) for r in rooms for p in r.running if p.group.spec.priority < rank
+        removal_step(p, r.name)
+        for r in nodes
+        for p in r.running
+        if p.group.spec.priority < threshold
     ]
 
 
@@ -81,62 +84,76 @@ def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> Feasibility
     )
     if isinstance(unpreempted, Feasible) or not victims:
         return unpreempted
-    helpers = list(dict.fromkeys(step.group for step in victims))
+    victim_groups = list(dict.fromkeys(step.group for step in victims))
+    # If the pods do not fit even with all possible victims gone, no order can place them.
     emptied = apply_steps(
-        problem, victims, (relax_dependent_constraints(group, helpers) for group in problem.groups)
+        problem,
+        victims,
+        (relax_dependent_constraints(group, victim_groups) for group in problem.groups),
     )
     relaxed = decide_feasibility(emptied, left=share_of_deadline(left, 0.4))
     if isinstance(relaxed, Infeasible):
-        gone = f"even without the {format_count(len(victims), 'lower-priority pod')}"
-        return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, gone))))
-    found: FeasibilityResult = Undecided(TIMEOUT_REASON)
+        remark = f"even without the {format_count(len(victims), 'lower-priority pod')}"
+        return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, remark))))
+    result: FeasibilityResult = Undecided(TIMEOUT_REASON)
     with suppress(OutOfTime):
-        found = _place_by_priority(problem, share_of_deadline(left, 0.6))
-    if isinstance(found, Feasible):
-        return found
+        result = _place_by_priority(problem, share_of_deadline(left, 0.6))
+    if isinstance(result, Feasible):
+        return result
     with suppress(OutOfTime):
-        course = _PreemptionSearch(
+        search = _PreemptionSearch(
             problem, relaxed.steps if isinstance(relaxed, Feasible) else (), left
         )
-        if (steps := course.search()) is not None:
+        if (steps := search.search()) is not None:
             return Feasible(steps=steps, by="search")
         return (
-            course.dead_end(PREEMPTION_RULE_MESSAGE, left)
+            search.dead_end(PREEMPTION_RULE_MESSAGE, left)
             if isinstance(unpreempted, Infeasible)
             else unpreempted
         )
-    return found
+    return result
 
 
 def _place_by_priority(problem: PlacementProblem, left: TimeLeft) -> Feasible | Undecided:
     """Place one priority level at a time, with victims of the lowest priority that suffices."""
     steps: tuple[PlacementStep, ...] = ()
-    for level in sorted({group.spec.priority for group in problem.groups}, reverse=True):
-        now = apply_steps(problem, steps, (g for g in problem.groups if g.spec.priority == level))
-        victims, more = possible_victims(now, now.groups), None
-        for rank in (-inf, *sorted({step.group.spec.priority for step in victims})):
+    for priority in sorted({group.spec.priority for group in problem.groups}, reverse=True):
+        current = apply_steps(
+            problem, steps, (g for g in problem.groups if g.spec.priority == priority)
+        )
+        victims, level_steps = possible_victims(current, current.groups), None
+        for threshold in (-inf, *sorted({step.group.spec.priority for step in victims})):
             check_deadline(left)
-            gone = [step for step in victims if step.group.spec.priority <= rank]
+            removed = [step for step in victims if step.group.spec.priority <= threshold]
             answer = decide_feasibility(
-                apply_steps(now, gone, now.groups), left=share_of_deadline(left, 0.5), explain=False
+                apply_steps(current, removed, current.groups),
+                left=share_of_deadline(left, 0.5),
+                explain=False,
             )
             if isinstance(answer, Feasible):
-                more = _PreemptionSearch(now, answer.steps, left).search() if gone else answer.steps
+                level_steps = (
+                    _PreemptionSearch(current, answer.steps, left).search()
+                    if removed
+                    else answer.steps
+                )
                 break
-        if more is None:
+        if level_steps is None:
             placed = sum(max(step.count, 0) for step in steps)
             why = answer.summary if isinstance(answer, Infeasible) else ""
             return Undecided(
                 f"after placing {format_count(placed, 'higher-priority pod')}, no placement was "
-                f"found for the pods of priority {level}{f' ({why})' if why else ''}; the search "
+                f"found for the pods of priority "
+                f"{priority}{f' ({why})' if why else ''}; the search "
                 "limit was reached before all other orders and victims were tried",
                 placed,
             )
-        steps += more
+        steps += level_steps
     return Feasible(steps=steps, by="search")
 
 
 class _PreemptionSearch(OrderSearch):
+    """A search for placements with preemption. ``gone`` holds the victims removed so far."""
+
     def __init__(
         self, problem: PlacementProblem, hints: Sequence[PlacementStep], left: TimeLeft
     ) -> None:
@@ -144,9 +161,7 @@ class _PreemptionSearch(OrderSearch):
         self.gone: set[PlacementStep] = set()
 
     def moves(self) -> Iterator[SearchMove]:
-        """Yield moves for the highest priority that can be placed, skipping pods that fit
-        nowhere.
-        """
+        """Yield moves for the highest priority that has a pod that fits on some node."""
         level = None
         for group in sorted(self.waiting, key=lambda group: -group.spec.priority):
             if level is not None and group.spec.priority < level:
@@ -156,31 +171,35 @@ class _PreemptionSearch(OrderSearch):
                 if victims is not None:
                     level = group.spec.priority
                     yield (*victims, PlacementStep(group, name))
+            # This yields nothing. It records the group as stuck, for the explanation of a failure.
             yield from self.arrivals(group, ())
 
     def _victims(self, group: PodGroup, name: str) -> list[PlacementStep] | None:
         """Return the victims that make room for the pod on the node, or None if none would help."""
-        placing, rank = self.placing, preemption_threshold(group)
-        if placing.objection(group, name) is None:
+        checker, threshold = self.placing, preemption_threshold(group)
+        if checker.objection(group, name) is None:
             return []
-        removals = (removal_step(pod, name) for pod in placing.rooms[name].running)
+        removals = (removal_step(pod, name) for pod in checker.rooms[name].running)
         lower = [
-            step for step in removals if step.group.spec.priority < rank and step not in self.gone
+            step
+            for step in removals
+            if step.group.spec.priority < threshold and step not in self.gone
         ]
-        placing.take(lower)
-        if placing.objection(group, name) is not None:
-            placing.undo(lower)
+        checker.take(lower)
+        if checker.objection(group, name) is not None:
+            checker.undo(lower)
             return None
         victims = []
         for step in sorted(lower, key=lambda step: -step.group.spec.priority):
-            placing.undo((step,))
-            if placing.objection(group, name) is not None:
-                placing.take((step,))
+            checker.undo((step,))
+            if checker.objection(group, name) is not None:
+                checker.take((step,))
                 victims.append(step)
-        placing.undo(victims)
+        checker.undo(victims)
         return victims
 
     def note(self, step: PlacementStep, sign: int) -> None:
         super().note(step, sign)
         if step.count < 0:
+            # Taking a removal adds it to the set, and undoing it removes it.
             self.gone ^= {step}

@@ -30,6 +30,7 @@ MAX_PLACED_PODS = 10_000_000
 """Maximum number of pods to place. The counting decider can refute larger problems."""
 
 Label = tuple[str, str]
+"""A label as (key, value)."""
 
 
 @frozen(cache_hash=True)
@@ -153,9 +154,9 @@ def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
         if init.restart_policy == "Always":
             _add_resources(sidecars, init_requests)
             init_requests = FrozenMap()
-        together = dict(sidecars)
-        _add_resources(together, init_requests)
-        peak = {name: max(peak.get(name, 0), together.get(name, 0)) for name in peak | together}
+        init_total = dict(sidecars)
+        _add_resources(init_total, init_requests)
+        peak = {name: max(peak.get(name, 0), init_total.get(name, 0)) for name in peak | init_total}
     _add_resources(running, sidecars)
     total = {name: max(running.get(name, 0), peak.get(name, 0)) for name in running | peak}
     if spec.resources is not None:
@@ -164,8 +165,8 @@ def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     return FrozenMap({"pods": 1, **total})
 
 
-def _add_resources(total: dict[str, int], more: Mapping[str, int]) -> None:
-    for name, amount in more.items():
+def _add_resources(total: dict[str, int], amounts: Mapping[str, int]) -> None:
+    for name, amount in amounts.items():
         total[name] = total.get(name, 0) + amount
 
 
@@ -190,24 +191,23 @@ def hard_spread_constraints(spec: PodSpec) -> tuple[TopologySpreadConstraint, ..
 
 def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
     """Return the pod's distinct host ports. With hostNetwork, every container port is one."""
-    on_its_network = spec.rest.get("hostNetwork") is True
+    uses_host_network = spec.rest.get("hostNetwork") is True
     sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
-    found = {
+    ports = {
         HostPort(number, port.protocol, "" if port.host_ip == "0.0.0.0" else port.host_ip)
         for container in (*spec.containers, *sidecars)
         for port in container.ports
-        if (number := port.host_port or (port.container_port if on_its_network else 0))
+        if (number := port.host_port or (port.container_port if uses_host_network else 0))
     }
-    return tuple(sorted(found))
+    return tuple(sorted(ports))
 
 
 def counts_for_spread(
     spread: TopologySpreadConstraint, namespace: str, labels: FrozenMap[str, str], own: PodGroup
 ) -> bool:
-    """Return whether a pod with this namespace and labels counts for a spread constraint of
-    ``own``.
+    """Return whether a pod with this namespace and labels counts for a spread constraint.
 
-    An empty selector counts no pods.
+    ``own`` is the group that declares the constraint. An empty selector counts no pods.
     """
     if namespace != own.namespace or not selector_matches(spread.label_selector, labels):
         return False
@@ -233,17 +233,20 @@ def affinity_term_matches(
     term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]
 ) -> bool:
     """Return whether an affinity term of a pod in namespace ``own`` matches the given pod."""
-    spaces = term.namespaces or (own,)
-    return namespace in spaces and selector_matches(term.label_selector, labels)
+    namespaces = term.namespaces or (own,)
+    return namespace in namespaces and selector_matches(term.label_selector, labels)
 
 
 def selector_index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
-    """Return labels of which every matching pod has exactly one, or ``(None,)`` if there are none.
+    """Return the labels under which an index by label has all pods that a selector matches.
 
-    They are keys for an index by label, which avoids matching every selector against every pod.
+    Every matching pod has exactly one of them. The result is ``(None,)`` if the selector requires
+    no particular label, and empty if there is no selector. The index avoids matching every selector
+    against every pod.
     """
     if selector is None:
         return ()
+    # Any one of matchLabels will do. This takes the last, if there is one.
     for pair in reversed(tuple(selector.match_labels.items())):
         return (pair,)
     for each in selector.match_expressions:

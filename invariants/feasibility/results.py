@@ -1,4 +1,7 @@
-"""Feasibility results: feasible with a witness, infeasible with reasons, or undecided."""
+"""Feasibility results: feasible with a witness, infeasible with reasons, or undecided.
+
+A *decider* is one of the algorithms in ``deciders/``, such as counting, greedy placement or z3.
+"""
 
 from __future__ import annotations
 

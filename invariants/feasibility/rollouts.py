@@ -87,14 +87,14 @@ def check_rollouts(
     start = answer = decide_feasibility(problem, left=share_of_deadline(left, 0.7))
     if not isinstance(start, Feasible):
         return ScenarioResult(start, "before any rollout")
-    when = f"while rolling out {format_names([each.name for each in rollouts])}"
-    states, open_case = 0, None
+    scenario = f"while rolling out {format_names([each.name for each in rollouts])}"
+    states, undecided = 0, None
     try:
-        placing = PlacementChecker(apply_steps(problem, start.steps), left)
+        checker = PlacementChecker(apply_steps(problem, start.steps), left)
         for rollout in rollouts:
             steps = None
             with suppress(OutOfTime):
-                steps = _RolloutSearch(placing, rollout, (), (), left, turns_back=False).search()
+                steps = _RolloutSearch(checker, rollout, (), (), left, turns_back=False).search()
             if steps is None:
                 answer = _decide_rollout(
                     problem, rollout, share_of_deadline(left, 0.7 if rollouts[1:] else 1)
@@ -104,14 +104,14 @@ def check_rollouts(
             if isinstance(answer, Infeasible):
                 return ScenarioResult(answer, f"while rolling out {rollout.name}", cases=states)
             if isinstance(answer, Undecided):
-                open_case = open_case or ScenarioResult(answer, f"while rolling out {rollout.name}")
+                undecided = undecided or ScenarioResult(answer, f"while rolling out {rollout.name}")
                 check_deadline(left)
             else:
                 states += len(answer.steps)
     except OutOfTime:
-        open_case = open_case or ScenarioResult(Undecided(TIMEOUT_REASON), when)
+        undecided = undecided or ScenarioResult(Undecided(TIMEOUT_REASON), scenario)
     return evolve(
-        open_case or ScenarioResult(start if rollouts[1:] else answer, when), cases=states
+        undecided or ScenarioResult(start if rollouts[1:] else answer, scenario), cases=states
     )
 
 
@@ -134,14 +134,14 @@ def _decide_rollout(
                     return Feasible(steps=(*placed, *steps), by="search")
         if rollout.keeps and (refuted := _refute_replacements(problem, rollout, left)):
             return refuted
-        rolling = _RolloutSearch(
+        search = _RolloutSearch(
             PlacementChecker(problem, left), rollout, problem.groups, hints, left
         )
-        steps = rolling.search()
+        steps = search.search()
     except OutOfTime:
         return Undecided(TIMEOUT_REASON)
     if steps is None:
-        return rolling.dead_end(rollout.sentence(), left)
+        return search.dead_end(rollout.sentence(), left)
     return Feasible(steps=steps, by="search")
 
 
@@ -152,23 +152,24 @@ def _roll_out_greedily(
     hints: Sequence[PlacementStep],
     left: TimeLeft,
 ) -> tuple[PlacementStep, ...] | None:
-    """Try the rollout without backtracking after ``placed``, if that validly places all pending
-    pods.
+    """Try the rollout without backtracking, after the steps ``placed``.
+
+    Return None if it fails, or if those steps do not validly place all pending pods.
     """
     if sum(step.count for step in placed) != problem.pods or PlacementChecker(problem).take(
         placed, left
     ):
         return None
-    placing = PlacementChecker(apply_steps(problem, placed), left)
-    return _RolloutSearch(placing, rollout, (), hints, left, turns_back=False).search()
+    checker = PlacementChecker(apply_steps(problem, placed), left)
+    return _RolloutSearch(checker, rollout, (), hints, left, turns_back=False).search()
 
 
 def _old_pod_removals(problem: PlacementProblem, rollout: Rollout) -> list[PlacementStep]:
-    rooms = problem.nodes
+    nodes = problem.nodes
     return [
-        removal_step(p, room.name)
-        for room in rooms
-        for p in room.running
+        removal_step(p, node.name)
+        for node in nodes
+        for p in node.running
         if rollout.replaces(p.group)
     ]
 
@@ -180,21 +181,22 @@ def _unavoidable_states(
     old, new = _old_pod_removals(problem, rollout), rollout.new
     waiting = [group for group in problem.groups if rollout.replaces(group)]
     others = [group for group in problem.groups if not rollout.replaces(group)]
-    helpers = [*dict.fromkeys(step.group for step in old), *waiting]
-    groups = [relax_dependent_constraints(group, helpers) for group in (*others, new)]
+    old_groups = [*dict.fromkeys(step.group for step in old), *waiting]
+    groups = [relax_dependent_constraints(group, old_groups) for group in (*others, new)]
     yield (
         f"the rollout of {rollout.name} must replace all old pods",
         apply_steps(problem, old, groups),
     )
     if len(old) + sum(group.count for group in waiting) <= new.count - rollout.max_unavailable:
-        first = evolve(problem, groups=(*problem.groups, evolve(new, count=1)))
+        surge_state = evolve(problem, groups=(*problem.groups, evolve(new, count=1)))
         yield (
             f"{rollout.sentence()}: a surge pod must be scheduled before any old pod is deleted",
-            first,
+            surge_state,
         )
 
 
 def _replacement_group(rollout: Rollout, old: PlacementStep) -> PodGroup:
+    """Return the pod that replaces an old one, with its node or with its claims."""
     new = rollout.new
     if rollout.keeps == "node":
         return evolve(new, count=1, spec=evolve(new.spec, node_name=old.node))
@@ -206,10 +208,10 @@ def _refute_replacements(
 ) -> Infeasible | None:
     """Return a refutation if the replacement pods do not fit even with all old pods gone."""
     old = _old_pod_removals(problem, rollout)
-    helpers = [*dict.fromkeys(step.group for step in old), *problem.groups]
+    other_groups = [*dict.fromkeys(step.group for step in old), *problem.groups]
     new = Counter(_replacement_group(rollout, step) for step in old).items()
     groups = [
-        relax_dependent_constraints(evolve(group, count=pods), helpers) for group, pods in new
+        relax_dependent_constraints(evolve(group, count=pods), other_groups) for group, pods in new
     ]
     answer = decide_feasibility(
         apply_steps(problem, old, groups), left=share_of_deadline(left, 0.4)
@@ -220,7 +222,12 @@ def _refute_replacements(
 class _RolloutSearch(OrderSearch):
     """The search for a rollout order.
 
-    Without ``turns_back`` it always takes the first move, so a failure proves nothing.
+    - ``turns_back``: whether it backtracks. If not, it always takes the first move, so a failure
+      proves nothing.
+    - ``before``: the number of pending pods that are placed before the rollout starts.
+    - ``old``: the removal steps of the old pods that remain.
+    - ``order``: the removal steps of all old pods, by ordinal.
+    - ``olds``, ``news``: the current numbers of old and of new pods.
     """
 
     def __init__(
@@ -250,23 +257,27 @@ class _RolloutSearch(OrderSearch):
         if self.waiting:
             return super().moves()
         if len(self.path) == self.before:
+            # Sorting by length first puts web-10 after web-9.
             self.order = sorted(self.old.elements(), key=lambda s: (len(s.pod), s.pod, s.node))
-        found = self._one_by_one() if self.rollout.keeps else self._within_bounds()
-        return found if self.turns_back else islice(found, 1)
+        candidates = self._one_by_one() if self.rollout.keeps else self._within_bounds()
+        return candidates if self.turns_back else islice(candidates, 1)
 
     def _within_bounds(self) -> Iterator[SearchMove]:
+        """Yield the creations and deletions that maxSurge and maxUnavailable allow now."""
         rollout, pods = self.rollout, self.olds + self.news
         if self.news < rollout.new.count and pods < rollout.new.count + rollout.max_surge:
             yield from self.arrivals(rollout.new)
         if pods > rollout.new.count - rollout.max_unavailable:
-            for at in range(self.olds - 1, self.olds - 1 - len(self.order), -1):
-                if self.old[self.order[at]]:
-                    yield (self.order[at],)
+            # Go backwards through all old pods, cyclically, from the likely last one that remains.
+            for index in range(self.olds - 1, self.olds - 1 - len(self.order), -1):
+                if self.old[self.order[index]]:
+                    yield (self.order[index],)
 
     def _one_by_one(self) -> Iterator[SearchMove]:
         """Replace pods from the highest ordinal down. With surge, the new pod is placed first."""
-        done, is_second = divmod(len(self.path) - self.before, 2)
-        old = self.order[-1 - done]
+        # Each replacement is two steps: a removal and a placement.
+        replaced, is_second = divmod(len(self.path) - self.before, 2)
+        old = self.order[-1 - replaced]
         if bool(is_second) == bool(self.rollout.max_surge):
             yield (old,)
         else:
@@ -275,6 +286,7 @@ class _RolloutSearch(OrderSearch):
             yield from self.arrivals(new, chain((old.node,), others))
 
     def note(self, step: PlacementStep, sign: int) -> None:
+        # The rollout has not started. A pending pod that it will replace becomes an old pod.
         if len(self.path) < self.before:
             self.wait(step.group, -sign)
             if self.rollout.replaces(step.group):

@@ -25,31 +25,34 @@ def find_move_order(
     """
     if is_done():
         return []
-    marks: dict[T, int] = {}
-    seen: set[int] = set()
+    move_hashes: dict[T, int] = {}
+    visited: set[int] = set()
     path: list[T] = []
     stack = [(moves(), 0)]
     try:
         while stack:
             check_deadline(left)
-            if len(seen) > MAX_STATES:
+            if len(visited) > MAX_STATES:
                 raise OutOfTime
-            open_moves, state = stack[-1]
+            untried, state = stack[-1]
             del path[len(stack) - 1 :]
-            move = next(open_moves, None)
+            move = next(untried, None)
             if move is None:
                 stack.pop()
                 continue
-            if move not in marks:
-                marks[move] = int.from_bytes(blake2b(b"%d" % len(marks), digest_size=16).digest())
+            if move not in move_hashes:
+                move_hashes[move] = int.from_bytes(
+                    blake2b(b"%d" % len(move_hashes), digest_size=16).digest()
+                )
             path.append(move)
             if is_done():
                 return path
-            after = state + marks[move]
-            if after not in seen:
-                seen.add(after)
-                stack.append((moves(), after))
+            # A state is the sum of its moves' hashes, so the order of the moves does not matter.
+            next_state = state + move_hashes[move]
+            if next_state not in visited:
+                visited.add(next_state)
+                stack.append((moves(), next_state))
         return None
     finally:
-        for open_moves, _ in reversed(stack):
-            open_moves.close()
+        for untried, _ in reversed(stack):
+            untried.close()

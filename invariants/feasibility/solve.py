@@ -53,52 +53,60 @@ def decide_feasibility(
 
 
 def first_fit(problem: PlacementProblem) -> Feasible | None:
-    """Place each pod on the first node that accepts it. A failure is a proof only for a single
-    pod.
+    """Place each pod on the first node that accepts it, or return None.
+
+    A failure proves infeasibility only if there is a single pod.
     """
-    placing, steps = PlacementChecker(problem), []
+    checker, steps = PlacementChecker(problem), []
     assignment: Counter[tuple[int, str]] = Counter()
-    for number, group in enumerate(problem.groups):
+    for group_index, group in enumerate(problem.groups):
         for _ in range(group.count):
-            name = next((n for n in placing.rooms if placing.objection(group, n) is None), None)
+            name = next((n for n in checker.rooms if checker.objection(group, n) is None), None)
             if name is None:
                 return None
-            placing.place(group, name)
+            checker.place(group, name)
             steps.append(PlacementStep(group, name))
-            assignment[number, name] += 1
+            assignment[group_index, name] += 1
     return Feasible(FrozenMap(assignment), tuple(steps), "first fit")
 
 
 def _solve_with_deciders(
-    problem: PlacementProblem, left: TimeLeft, explain: bool
+    problem: PlacementProblem, time_left: TimeLeft, explain: bool
 ) -> FeasibilityResult:
+    """Run the algorithms in ``deciders/``, and verify the placement that they return."""
     from wavetank.invariants.feasibility.deciders.chain import solve_placement
 
-    found = solve_placement(problem, left, explain)
-    if isinstance(found, Infeasible):
-        return found
-    pods = format_count(problem.pods, "pod")
+    result = solve_placement(problem, time_left, explain)
+    if isinstance(result, Infeasible):
+        return result
+    pods_text = format_count(problem.pods, "pod")
     if problem.pods > MAX_PLACED_PODS:
         return Undecided(
-            f"{pods}: too many to place individually (the limit is {MAX_PLACED_PODS:,})"
+            f"{pods_text}: too many to place individually (the limit is {MAX_PLACED_PODS:,})"
         )
-    placed, by = found
-    placing, steps = PlacementChecker(problem, left), []
+    placed, decider = result
+    checker, steps = PlacementChecker(problem, time_left), []
     assignment: dict[tuple[int, str], int] = {}
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
         steps.append(PlacementStep(problem.groups[g], name, count))
-        if error := placing.take(steps[-1:], left):
-            binds = any(claim.choices for group in problem.groups for claim in group.claims)
-            assert binds, f"the placement checker rejects the placement found by {by}: {error}"
+        if error := checker.take(steps[-1:], time_left):
+            # Only the constraints for unbound claims are approximate, so only they can cause this.
+            has_unbound_claims = any(
+                claim.choices for group in problem.groups for claim in group.claims
+            )
+            assert has_unbound_claims, (
+                f"the placement checker rejects the placement found by {decider}: {error}"
+            )
             return Undecided(f"could not assign a separate volume to each claim: {error}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):
-        return Feasible(FrozenMap(assignment), tuple(steps), by)
+        return Feasible(FrozenMap(assignment), tuple(steps), decider)
     fitted = problem.pods - sum(waiting)
     return Undecided(
-        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,}, the search reached "
+        f"{fitted:,} of {pods_text} fit together; for "
+        f"the other {sum(waiting):,}, the search reached "
         "its limit without finding a placement or proving that none exists",
         fitted,
     )

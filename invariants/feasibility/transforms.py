@@ -35,9 +35,7 @@ def needs_rescheduling(group: PodGroup) -> bool:
 
 
 def displaced_groups(pods: Iterable[RunningPod]) -> tuple[PodGroup, ...]:
-    """Group the pods that must be rescheduled. A group of ownerless pods is named after its
-    pods.
-    """
+    """Group the pods that must be rescheduled. Ownerless groups are named after their pods."""
     names: dict[PodGroup, list[str]] = defaultdict(list)
     for pod in pods:
         if needs_rescheduling(pod.group):
@@ -61,33 +59,36 @@ def without_nodes(
 
     With ``not_ready`` the Node objects remain, so their domains still count for topology spread.
     """
-    gone = set(names)
-    lost = [room for room in problem.nodes if room.name in gone]
-    nodes = [room for room in problem.nodes if room.name not in gone]
+    lost_names = set(names)
+    lost = [node_info for node_info in problem.nodes if node_info.name in lost_names]
+    nodes = [node_info for node_info in problem.nodes if node_info.name not in lost_names]
+    # A pending pod that is tied to a lost node, such as a DaemonSet pod, is dropped.
     waiting = [
         group
         for group in problem.groups
         if not group.tied
         or (
-            group.spec.node_name not in gone
+            group.spec.node_name not in lost_names
             and any(matches_node_selection(group, r.node) for r in nodes)
         )
     ]
-    for room in lost if not_ready else ():
-        spec = evolve(room.node.spec, taints=(*room.node.spec.taints, UNREACHABLE_TAINT))
-        nodes.append(NodeCapacity(evolve(room.node, spec=spec), FrozenMap()))
-    rescheduled = displaced_groups(pod for room in lost for pod in room.running)
+    for node_info in lost if not_ready else ():
+        spec = evolve(node_info.node.spec, taints=(*node_info.node.spec.taints, UNREACHABLE_TAINT))
+        nodes.append(NodeCapacity(evolve(node_info.node, spec=spec), FrozenMap()))
+    rescheduled = displaced_groups(pod for node_info in lost for pod in node_info.running)
     return PlacementProblem((*waiting, *rescheduled), tuple(nodes), problem.whole)
 
 
 def cordon_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementProblem:
     """Return the problem with these nodes marked unschedulable and tainted accordingly."""
 
-    def cordon(room: NodeCapacity) -> NodeCapacity:
+    def cordon(node_info: NodeCapacity) -> NodeCapacity:
         spec = evolve(
-            room.node.spec, unschedulable=True, taints=(*room.node.spec.taints, CORDON_TAINT)
+            node_info.node.spec,
+            unschedulable=True,
+            taints=(*node_info.node.spec.taints, CORDON_TAINT),
         )
-        return evolve(room, node=evolve(room.node, spec=spec))
+        return evolve(node_info, node=evolve(node_info.node, spec=spec))
 
     return evolve(problem, nodes=tuple(cordon(r) if r.name in names else r for r in problem.nodes))
 
@@ -95,10 +96,10 @@ def cordon_nodes(problem: PlacementProblem, names: Collection[str]) -> Placement
 def drain_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementProblem:
     """Return the problem with these nodes cordoned and their pods pending, unless tied to them."""
     evicted = [
-        (room.name, pod)
-        for room in problem.nodes
-        if room.name in names
-        for pod in room.running
+        (node_info.name, pod)
+        for node_info in problem.nodes
+        if node_info.name in names
+        for pod in node_info.running
         if not pod.group.tied
     ]
     groups = (*problem.groups, *displaced_groups(pod for _, pod in evicted))
@@ -109,10 +110,10 @@ def drain_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementP
 
 def without_terminating_pods(problem: PlacementProblem) -> PlacementProblem:
     """Return the problem after all terminating pods are gone."""
-    gone = [
+    removals = [
         removal_step(pod, r.name) for r in problem.nodes for pod in r.running if pod.group.stopping
     ]
-    return apply_steps(problem, gone, problem.groups) if gone else problem
+    return apply_steps(problem, removals, problem.groups) if removals else problem
 
 
 def removal_step(pod: RunningPod, node: str) -> PlacementStep:
@@ -128,33 +129,38 @@ def apply_steps(
     for step in steps:
         change[step.node][RunningPod(step.pod, step.group)] += step.count
     nodes = []
-    for room in problem.nodes:
-        if room.name in change:
-            pods = Counter(room.running)
-            pods.update(change[room.name])
-            room = with_running_pods(room, pods.elements())
-        nodes.append(room)
+    for node_info in problem.nodes:
+        if node_info.name in change:
+            pods = Counter(node_info.running)
+            pods.update(change[node_info.name])
+            node_info = with_running_pods(node_info, pods.elements())
+        nodes.append(node_info)
     return PlacementProblem(
         tuple(group for group in groups if group.count), tuple(nodes), problem.whole
     )
 
 
 def relax_dependent_constraints(group: PodGroup, helpers: Sequence[PodGroup]) -> PodGroup:
-    """Return the group without the pod affinity and spread constraints that ``helpers`` count for.
+    """Return the group without the affinity and spread constraints that other pods affect.
 
-    Those pods could have satisfied the constraints before they were removed. If the relaxed group
-    has no placement without them, the original has none, whenever they are removed.
+    ``helpers`` are pods that will be removed, and could have satisfied those constraints before
+    that. If the relaxed group has no placement without them, the original has none, whenever they
+    are removed.
     """
     spec, terms = group.spec, affinity_of(group.spec)
     if not terms and not spec.topology_spread_constraints:
         return group
     spreads = hard_spread_constraints(spec)
-    if any(counts_for_spread(s, it.namespace, it.labels, group) for s in spreads for it in helpers):
+    if any(
+        counts_for_spread(s, helper.namespace, helper.labels, group)
+        for s in spreads
+        for helper in helpers
+    ):
         spec = evolve(spec, topology_spread_constraints=())  # each restricts the others' domains
     if spec.affinity and any(
-        affinity_term_matches(term, group.namespace, it.namespace, it.labels)
+        affinity_term_matches(term, group.namespace, helper.namespace, helper.labels)
         for term in terms
-        for it in helpers
+        for helper in helpers
     ):
         spec = evolve(spec, affinity=evolve(spec.affinity, pod_affinity=None))
     return evolve(group, spec=spec)

@@ -82,7 +82,14 @@ def matches_volume_affinity(reach: VolumeAffinity, node: Node) -> bool:
 
 
 class StorageIndex:
-    """An index of the claims, volumes, StorageClasses and CSINodes in a set of objects."""
+    """An index of the claims, volumes, StorageClasses and CSINodes in a set of objects.
+
+    - ``claims``: by namespace/name.
+    - ``volumes``, ``classes``: by name. The default StorageClass is also under None.
+    - ``attachable``: each node's volume limit by CSI driver.
+    - ``reserved``: the name of the volume whose claimRef names each claim.
+    - ``free``: the volumes that any claim can get, smallest first.
+    """
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self.claims: dict[str, PersistentVolumeClaim] = {}
@@ -101,7 +108,7 @@ class StorageIndex:
                     self.classes.setdefault(None, obj)
             elif obj.kind == "CSINode":
                 self.attachable[obj.metadata.name] = _attach_limits_of(encode(obj))
-        named = {claim.spec.rest.get("volumeName") for claim in self.claims.values()}
+        claimed_names = {claim.spec.rest.get("volumeName") for claim in self.claims.values()}
         self.reserved: dict[str, str] = {}
         self.free: list[tuple[PersistentVolume, UnboundVolume]] = []
         for name, volume in sorted(
@@ -112,7 +119,7 @@ class StorageIndex:
                     self.reserved[
                         f"{claim_ref.get('namespace', 'default')}/{claim_ref.get('name')}"
                     ] = name
-            elif name not in named and not is_deleting(volume):
+            elif name not in claimed_names and not is_deleting(volume):
                 self.free.append((volume, UnboundVolume(name, _volume_affinity_of(volume))))
 
     def claims_of(self, namespace: str, spec: PodSpec) -> tuple[ClaimRequirements, ...]:
@@ -151,18 +158,20 @@ class StorageIndex:
                 )
 
     def _read(self, claim: PersistentVolumeClaim) -> ClaimRequirements:
-        found = ClaimRequirements(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
+        base = ClaimRequirements(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
         if is_deleting(claim):
-            return evolve(found, refusal="is being deleted")
-        name = claim.spec.rest.get("volumeName") or self.reserved.get(found.key)
+            return evolve(base, refusal="is being deleted")
+        name = claim.spec.rest.get("volumeName") or self.reserved.get(base.key)
         if not name and claim.status.phase != "Bound":
-            return self._unbound(claim, found)
+            return self._unbound_requirements(claim, base)
         volume = self.volumes.get(name or "")
         if volume is None:
-            return evolve(found, unknown="claims whose PersistentVolume is missing from the input")
-        return evolve(found, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
+            return evolve(base, unknown="claims whose PersistentVolume is missing from the input")
+        return evolve(base, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
 
-    def _unbound(self, claim: PersistentVolumeClaim, found: ClaimRequirements) -> ClaimRequirements:
+    def _unbound_requirements(
+        self, claim: PersistentVolumeClaim, base: ClaimRequirements
+    ) -> ClaimRequirements:
         """Return the requirements of an unbound claim.
 
         A claim from a live cluster is taken as it is. A claim that is yet to be applied may still
@@ -170,24 +179,25 @@ class StorageIndex:
         """
         name = _storage_class_name(claim)
         storage_class = self.classes.get(name)
-        waits = (
+        waits_for_pod = (
             storage_class is not None
             and storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
         )
-        if claim.metadata.uid and not waits:
+        # Only a claim from a live cluster has a UID.
+        if claim.metadata.uid and not waits_for_pod:
             if name != "" and not self.classes:
-                return evolve(found, unknown="claims whose StorageClass is missing from the input")
+                return evolve(base, unknown="claims whose StorageClass is missing from the input")
             return evolve(
-                found, refusal="is unbound, and its StorageClass is not WaitForFirstConsumer"
+                base, refusal="is unbound, and its StorageClass is not WaitForFirstConsumer"
             )
-        wanted = (name or "") if storage_class is None else storage_class.metadata.name
+        class_name = (name or "") if storage_class is None else storage_class.metadata.name
         choices = tuple(
-            each for volume, each in self.free if _satisfies_claim(volume, claim, wanted)
+            each for volume, each in self.free if _satisfies_claim(volume, claim, class_name)
         )
         if storage_class is None and name != "" and not choices:
-            return evolve(found, assumed=True)
+            return evolve(base, assumed=True)
         if storage_class is None or storage_class.provisioner == "kubernetes.io/no-provisioner":
-            return evolve(found, choices=choices, assumed=not waits and len(choices) > 1)
+            return evolve(base, choices=choices, assumed=not waits_for_pod and len(choices) > 1)
         terms = tuple(
             NodeSelectorTerm(
                 tuple(
@@ -201,7 +211,7 @@ class StorageIndex:
         )
         if terms and choices:
             return evolve(
-                found,
+                base,
                 unknown=(
                     "claims whose StorageClass has both allowedTopologies and available volumes"
                 ),
@@ -209,7 +219,9 @@ class StorageIndex:
         reach: VolumeAffinity = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):
             reach += (node_name_terms(node),)
-        return evolve(found, reach=reach, driver=storage_class.provisioner, assumed=not waits)
+        return evolve(
+            base, reach=reach, driver=storage_class.provisioner, assumed=not waits_for_pod
+        )
 
 
 def node_name_terms(node: str) -> tuple[NodeSelectorTerm, ...]:
@@ -246,11 +258,13 @@ def _csi_driver(volume: PersistentVolume) -> str:
     return str((spec.get("csi") or {}).get("driver", migrated))
 
 
-def _satisfies_claim(volume: PersistentVolume, claim: PersistentVolumeClaim, of_class: str) -> bool:
+def _satisfies_claim(
+    volume: PersistentVolume, claim: PersistentVolumeClaim, class_name: str
+) -> bool:
     volume_spec, claim_spec = volume.spec.rest, claim.spec.rest
     selector = claim_spec.get("selector")
     return (
-        _storage_class_name(volume) == of_class
+        _storage_class_name(volume) == class_name
         and _storage_capacity(volume) >= claim.spec.resources.requests.get("storage", 0)
         and _access_modes(claim) <= _access_modes(volume)
         and volume_spec.get("volumeMode", "Filesystem")
@@ -267,16 +281,17 @@ def _volume_affinity_of(volume: PersistentVolume) -> VolumeAffinity:
 
     The labels do not restrict a node that has no zone or region label.
     """
-    found = []
+    term_lists = []
     if required := (volume.spec.rest.get("nodeAffinity") or {}).get("required"):
         terms = required.get("nodeSelectorTerms") or ()
-        found.append(tuple(decode(NodeSelectorTerm, thaw(term)) for term in terms))
+        term_lists.append(tuple(decode(NodeSelectorTerm, thaw(term)) for term in terms))
     legacy_keys = {
         key: key.replace("topology", "failure-domain.beta") for key in (ZONE_LABEL, REGION_LABEL)
     }
-    for key, old in legacy_keys.items():
-        for label in (key, old):
+    for key, legacy_key in legacy_keys.items():
+        for label in (key, legacy_key):
             if label_value := volume.metadata.labels.get(label):
+                # A volume in several zones lists them with a double underscore between them.
                 values = tuple(label_value.split("__"))
                 unzoned = (
                     Requirement(k, "DoesNotExist") for k in (*legacy_keys, *legacy_keys.values())
@@ -284,5 +299,5 @@ def _volume_affinity_of(volume: PersistentVolume) -> VolumeAffinity:
                 zone_terms = (
                     NodeSelectorTerm((Requirement(k, "In", values),)) for k in (label, key)
                 )
-                found.append((*zone_terms, NodeSelectorTerm(tuple(unzoned))))
-    return tuple(found)
+                term_lists.append((*zone_terms, NodeSelectorTerm(tuple(unzoned))))
+    return tuple(term_lists)

@@ -36,15 +36,18 @@ def find_minimal_conflict(
         return ()
     steps = BASE_STEPS_PER_CHECK + 2 * verdict.steps
     history = list(verdict.refuted)
-    wrong = find_first_violation(history, specification, steps=steps)
-    until = max(each.returned or 0 for each in ([wrong] if wrong else history))
-    found = _minimize_responses(list(history_until(history, until)), specification, steps)
+    first_violation = find_first_violation(history, specification, steps=steps)
+    until = max(each.returned or 0 for each in ([first_violation] if first_violation else history))
+    conflict = _minimize_responses(list(history_until(history, until)), specification, steps)
+    # Otherwise the checker refuted a simplified history with merged values, and the conflict must
+    # be mapped back to the original operations.
     if set(history) <= set(operations):
-        return found
-    needed = {(each.client, each.called) for each in found}  # from a coarsened history
-    part = history_until((each for each in operations if each.key == verdict.key), until)
+        return conflict
+    needed = {(each.client, each.called) for each in conflict}  # from a coarsened history
+    partition = history_until((each for each in operations if each.key == verdict.key), until)
     history = [
-        each if (each.client, each.called) in needed else _without_response(each) for each in part
+        each if (each.client, each.called) in needed else _without_response(each)
+        for each in partition
     ]
     return _minimize_responses(history, specification, steps)
 
@@ -57,19 +60,20 @@ def _minimize_responses(
     history: list[Operation], specification: Specification, steps: int
 ) -> tuple[Operation, ...]:
     """Return the operations whose responses are needed for the history to be non-linearizable."""
-    answered = [number for number, each in enumerate(history) if each.returned is not None]
-    size = max(1, len(answered) // 2)
+    answered = [index for index, each in enumerate(history) if each.returned is not None]
+    # Delta debugging: drop responses in chunks, and halve the chunks in each pass.
+    chunk_size = max(1, len(answered) // 2)
     while True:
         kept: list[int] = []
-        for first in range(0, len(answered), size):
-            chunk = answered[first : first + size]
-            fewer = list(history)
-            for number in chunk:
-                fewer[number] = _without_response(history[number])
-            if check_linearizability(fewer, specification, steps=steps).linearizable is False:
-                history = fewer
+        for first in range(0, len(answered), chunk_size):
+            chunk = answered[first : first + chunk_size]
+            candidate = list(history)
+            for index in chunk:
+                candidate[index] = _without_response(history[index])
+            if check_linearizability(candidate, specification, steps=steps).linearizable is False:
+                history = candidate
             else:
                 kept += chunk
-        if size == 1 and len(kept) == len(answered):
-            return tuple(history[number] for number in kept)
-        answered, size = kept, max(1, size // 2)
+        if chunk_size == 1 and len(kept) == len(answered):
+            return tuple(history[index] for index in kept)
+        answered, chunk_size = kept, max(1, chunk_size // 2)

@@ -119,28 +119,28 @@ def check_linearizability(
     Partitions are searched round-robin, so a hard one does not delay an obvious violation in
     another.
     """
-    parts: dict[Hashable, list[Operation]] = {}
+    partitions: dict[Hashable, list[Operation]] = {}
     for operation in operations:
-        parts.setdefault(operation.key, []).append(operation)
+        partitions.setdefault(operation.key, []).append(operation)
     searches = [
         (key, _PartitionSearch(part, specification))
-        for key, part in sorted(parts.items(), key=_partition_sort_key)
+        for key, part in sorted(partitions.items(), key=_partition_sort_key)
     ]
-    turn, spent = FIRST_TIME_SLICE_STEPS, 0
+    slice_steps, spent = FIRST_TIME_SLICE_STEPS, 0
     open_searches = searches
     while open_searches:
         undecided = []
         for key, search in open_searches:
-            left = turn if steps is None else min(turn, steps - spent)
-            spent += search.go(left)
+            budget = slice_steps if steps is None else min(slice_steps, steps - spent)
+            spent += search.go(budget)
             if search.verdict is None and search.is_hard:
-                spent += search.try_coarser(left)
+                spent += search.try_coarser(budget)
             if search.verdict is False:
                 return LinearizabilityResult(False, spent, key=key, refuted=tuple(search.part))
             if search.verdict is None:
                 undecided.append((key, search))
         open_searches = undecided
-        turn *= 2
+        slice_steps *= 2
         if steps is not None and spent >= steps and undecided:
             return LinearizabilityResult(None, spent)
     witness = tuple(operation for _, search in searches for operation in search.witness())
@@ -159,22 +159,22 @@ def find_first_violation(
 
     Returns None if the history is linearizable, or if any one check is undecided after ``steps``.
     """
-    answers = sorted(op.returned for op in operations if op.returned is not None)
-    right, wrong = -1, len(answers)
-    while wrong - right > 1:
-        middle = (right + wrong) // 2
+    return_times = sorted(op.returned for op in operations if op.returned is not None)
+    last_good, first_bad = -1, len(return_times)
+    while first_bad - last_good > 1:
+        middle = (last_good + first_bad) // 2
         verdict = check_linearizability(
-            history_until(operations, answers[middle]), specification, steps=steps
+            history_until(operations, return_times[middle]), specification, steps=steps
         )
         if verdict.linearizable is None:
             return None
         if verdict.linearizable:
-            right = middle
+            last_good = middle
         else:
-            wrong = middle
-    if wrong == len(answers):
+            first_bad = middle
+    if first_bad == len(return_times):
         return None
-    return next(op for op in operations if op.returned == answers[wrong])
+    return next(op for op in operations if op.returned == return_times[first_bad])
 
 
 def history_until(operations: Iterable[Operation], time: int) -> Iterator[Operation]:
@@ -189,8 +189,13 @@ def history_until(operations: Iterable[Operation], time: int) -> Iterator[Operat
 
 
 _UsedCounts = tuple[int, ...]
+"""The number of pending operations used from each group of identical requests."""
+
 _LinearizedPrefix = tuple[Operation, Any] | None
+"""An order of operations as a linked list: (latest operation, rest), or None."""
+
 _SearchChoice = tuple[Operation, int, int, Hashable]
+"""An operation, its bit (0 if pending), its group if pending, and the next state."""
 
 
 @frozen
@@ -213,30 +218,40 @@ class _SearchNode:
 class _PartitionSearch:
     """A resumable search for a linearization of one partition.
 
-    ``verdict`` is None until it ends. Nodes that have used fewer pending operations are expanded
-    first, so a node that uses one needlessly is recognised as dominated at once.
+    Nodes that have used fewer pending operations are expanded first, so a node that uses one
+    needlessly is recognised as dominated at once.
+
+    - ``verdict``: None until the search ends.
+    - ``completed``: the operations with a response, in order of invocation.
+    - ``is_read_only``: for each of them, whether it leaves the state unchanged.
+    - ``pending``: the operations without a response, grouped by request.
+    - ``stack``, ``next_stack``: the nodes to expand, and those that use one more pending operation.
+    - ``visited``: the ``used`` counts seen for each (``done`` mask, state).
+    - ``sources``: caches the possible writers of the state that each operation observed.
+    - ``furthest``: the latest time in the history that the search has reached.
+    - ``trail``: the linearization that was found.
     """
 
     def __init__(self, part: list[Operation], specification: Specification) -> None:
         self.part, self.specification, self.apply = part, specification, specification.apply
-        self.tried = self.furthest = 0
+        self.steps_used = self.furthest = 0
         self.sources: dict[int, tuple[int, list[int]]] = {}
-        self.known = sorted(
+        self.completed = sorted(
             (op for op in part if op.returned is not None), key=lambda op: op.called
         )
-        self.lost = _group_by_request(
+        self.pending = _group_by_request(
             op for op in part if op.returned is None and specification.changes(op.request)
         )
         failed, changes = specification.hints.failed, specification.changes
-        self.looks = [not changes(op.request) or failed(op) for op in self.known]
-        self.all = (1 << len(self.known)) - 1
-        self.seen: dict[tuple[int, Hashable], list[_UsedCounts]] = {}
+        self.is_read_only = [not changes(op.request) or failed(op) for op in self.completed]
+        self.all_done = (1 << len(self.completed)) - 1
+        self.visited: dict[tuple[int, Hashable], list[_UsedCounts]] = {}
         self.trail: _LinearizedPrefix = None
-        self.verdict: bool | None = None if self.known else True
+        self.verdict: bool | None = None if self.completed else True
         if specification.invents(part):
             self.verdict = False
-        start = _SearchNode(0, 0, (0,) * len(self.lost), specification.start)
-        self.now, self.next = [start], list[_SearchNode]()
+        start = _SearchNode(0, 0, (0,) * len(self.pending), specification.start)
+        self.stack, self.next_stack = [start], list[_SearchNode]()
 
     def witness(self) -> tuple[Operation, ...]:
         """Return the linearization that was found."""
@@ -249,21 +264,21 @@ class _PartitionSearch:
 
     def go(self, steps: int) -> int:
         """Run for about ``steps`` steps, finishing the current node, and return the steps used."""
-        before = self.tried
-        while self.verdict is None and self.tried - before < steps:
-            if not self.now:
-                if not self.next:
+        before = self.steps_used
+        while self.verdict is None and self.steps_used - before < steps:
+            if not self.stack:
+                if not self.next_stack:
                     self.verdict = False
                     break
-                self.now, self.next = self.next, []
-            place = self.now.pop()
-            self.tried += 1 if self.is_hard and self._is_dead_end(place) else self._from(place)
-        return self.tried - before
+                self.stack, self.next_stack = self.next_stack, []
+            node = self.stack.pop()
+            self.steps_used += 1 if self.is_hard and self._is_dead_end(node) else self._expand(node)
+        return self.steps_used - before
 
     @property
     def is_hard(self) -> bool:
         """Whether the search has backtracked enough for look-ahead to pay off."""
-        return self.tried > HARD_STEPS_PER_OPERATION * len(self.part)
+        return self.steps_used > HARD_STEPS_PER_OPERATION * len(self.part)
 
     def try_coarser(self, steps: int) -> int:
         """Spend about ``steps`` steps looking for a coarsened history that is not linearizable."""
@@ -281,37 +296,48 @@ class _PartitionSearch:
         """Return whether an upcoming operation observed a state that is no longer reachable."""
         hints = self.specification.hints
         for position in range(
-            place.first, min(place.first + LOOK_AHEAD_OPERATIONS, len(self.known))
+            place.first, min(place.first + LOOK_AHEAD_OPERATIONS, len(self.completed))
         ):
-            for found in () if place.done >> position & 1 else hints.finds(self.known[position]):
-                known, groups = self.sources.get(position) or self._sources(position, found)
-                if known & ~place.done or hints.grows_to(place.state, found):
+            for observed in (
+                () if place.done >> position & 1 else hints.finds(self.completed[position])
+            ):
+                writers, groups = self.sources.get(position) or self._find_writers(
+                    position, observed
+                )
+                # Still reachable: a possible writer is not yet linearized, or the state can grow
+                # into it.
+                if writers & ~place.done or hints.grows_to(place.state, observed):
                     continue
-                if all(place.used[group] == len(self.lost[group]) for group in groups):
+                if all(place.used[group] == len(self.pending[group]) for group in groups):
                     return True
         return False
 
-    def _sources(self, position: int, found: Hashable) -> tuple[int, list[int]]:
+    def _find_writers(self, position: int, found: Hashable) -> tuple[int, list[int]]:
         """Return the possible writers of a state: a mask of completed ones, and pending groups."""
-        hints, end = self.specification.hints, self.known[position].returned or 0
+        hints, end = self.specification.hints, self.completed[position].returned or 0
 
-        def may(other: Operation) -> bool:
+        def may_have_written(other: Operation) -> bool:
             return other.called <= end and any(hints.grows_to(s, found) for s in hints.sets(other))
 
-        known = sum(1 << at for at, other in enumerate(self.known) if may(other))
-        groups = [group for group, alike in enumerate(self.lost) if may(alike[0])]
-        return self.sources.setdefault(position, (known, groups))
+        writers = sum(
+            1 << index for index, other in enumerate(self.completed) if may_have_written(other)
+        )
+        groups = [
+            group for group, identical in enumerate(self.pending) if may_have_written(identical[0])
+        ]
+        return self.sources.setdefault(position, (writers, groups))
 
-    def _from(self, place: _SearchNode) -> int:
-        """Expand a node, leaving the likeliest successor on top of the stack. Return the steps
-        used.
+    def _expand(self, node: _SearchNode) -> int:
+        """Expand a node, and return the steps used.
+
+        The likeliest successor is left on top of the stack.
         """
-        if place.used in self.seen.get((place.done, place.state), ()) or place.trail is None:
-            choices = list(self._choices(place.done, place.used, place.first, place.state))
+        if node.used in self.visited.get((node.done, node.state), ()) or node.trail is None:
+            choices = list(self._choices(node.done, node.used, node.first, node.state))
         else:
             return 0  # dominated by a node found in the meantime
         for operation, bit, group, state in reversed(choices):
-            done, used, first = place.done, place.used, place.first
+            done, used, first = node.done, node.used, node.first
             if bit:
                 done |= bit
                 while done >> first & 1:
@@ -320,11 +346,11 @@ class _PartitionSearch:
                 used = (*used[:group], used[group] + 1, *used[group + 1 :])
             if self._is_dominated(done, used, state):
                 continue
-            reached = _SearchNode(done, first, used, state, (operation, place.trail))
-            if done == self.all:
+            reached = _SearchNode(done, first, used, state, (operation, node.trail))
+            if done == self.all_done:
                 self.verdict, self.trail = True, reached.trail
                 break
-            (self.now if bit else self.next).append(reached)
+            (self.stack if bit else self.next_stack).append(reached)
         return len(choices) + 1
 
     def _choices(
@@ -333,16 +359,17 @@ class _PartitionSearch:
         """Yield each possible next operation as (operation, its bit or 0, group, next state)."""
         apply = self.apply
         candidates: list[tuple[int, int]] = []
+        # The earliest return of an operation not yet linearized. None invoked later can come next.
         deadline: int | None = None
-        for position in range(first, len(self.known)):
+        for position in range(first, len(self.completed)):
             if done >> position & 1:
                 continue
-            operation = self.known[position]
+            operation = self.completed[position]
             if deadline is not None and operation.called > deadline:
                 break
             returned = operation.returned
             assert returned is not None
-            if not self.looks[position]:
+            if not self.is_read_only[position]:
                 candidates.append((returned, position))
             elif apply(state, operation.request)[1] == operation.result:
                 yield operation, 1 << position, 0, state
@@ -352,21 +379,23 @@ class _PartitionSearch:
         self.furthest = max(self.furthest, deadline or 0)
         tried_requests = set()
         for _, position in sorted(candidates):
-            operation = self.known[position]
+            operation = self.completed[position]
             after, result = apply(state, operation.request)
             if result == operation.result and operation.request not in tried_requests:
                 tried_requests.add(operation.request)
                 yield operation, 1 << position, 0, after
-        for group, (count, alike) in enumerate(zip(used, self.lost, strict=True)):
-            if count == len(alike) or (deadline is not None and alike[count].called > deadline):
+        for group, (count, identical) in enumerate(zip(used, self.pending, strict=True)):
+            if count == len(identical) or (
+                deadline is not None and identical[count].called > deadline
+            ):
                 continue
-            after, _ = apply(state, alike[count].request)
+            after, _ = apply(state, identical[count].request)
             if after != state:
-                yield alike[count], 0, group, after
+                yield identical[count], 0, group, after
 
     def _is_dominated(self, done: int, used: _UsedCounts, state: Hashable) -> bool:
         """Return whether an equal node used no more pending operations. If not, record this one."""
-        earlier = self.seen.setdefault((done, state), [])
+        earlier = self.visited.setdefault((done, state), [])
         for other in earlier:
             if all(mine >= theirs for mine, theirs in zip(used, other, strict=True)):
                 return True
@@ -379,9 +408,9 @@ class _PartitionSearch:
         return False
 
 
-def _group_by_request(lost: Iterable[Operation]) -> list[list[Operation]]:
+def _group_by_request(pending: Iterable[Operation]) -> list[list[Operation]]:
     """Group pending operations by request, each group in order of invocation."""
     groups: dict[Any, list[Operation]] = {}
-    for operation in sorted(lost, key=lambda op: op.called):
+    for operation in sorted(pending, key=lambda op: op.called):
         groups.setdefault(operation.request, []).append(operation)
     return list(groups.values())

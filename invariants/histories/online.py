@@ -25,7 +25,10 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 ApplyFunction = Callable[[Any, Any], tuple[Hashable, Hashable]]
+"""The specification: ``apply(state, request)`` returns the next state and the result."""
+
 MayWaitFunction = Callable[[Any, Any, Any], bool]
+"""``may_wait(state, request, result)``: whether other requests can be linearized first."""
 
 
 @frozen(cache_hash=True)
@@ -68,15 +71,16 @@ def record_invocation(known: LinearizationSet, request_id: str, request: Any) ->
 
 
 def record_no_effect(known: LinearizationSet, request_id: str) -> LinearizationSet:
-    """Record that a request has not taken effect. Call :func:`record_invocation` again if it still
-    can.
+    """Record that a request has not taken effect.
+
+    Call :func:`record_invocation` again if it still can.
     """
-    left = frozenset(
+    remaining = frozenset(
         each.without(request_id)
         for each in known.configurations
         if all(other != request_id for other, _ in each.done)
     )
-    return LinearizationSet(left, known.open.discard(request_id))
+    return LinearizationSet(remaining, known.open.discard(request_id))
 
 
 def record_response(
@@ -96,44 +100,52 @@ def record_response(
     deferred, so only paths that lead to ``request_id`` are explored.
     """
     request, answer = known.open[request_id], (request_id, result)
-    found = [each for each in known.configurations if answer in (*each.done, *each.passed)]
+    matching = [each for each in known.configurations if answer in (*each.done, *each.passed)]
     todo = [each for each in known.configurations if request_id not in dict(each.done)]
-    seen = set(todo)
+    visited = set(todo)
     while todo:
         current = todo.pop()
         done = dict(current.done)
         outcomes = {
-            id: apply(current.state, asked) for id, asked in known.open.items() if id not in done
+            id: apply(current.state, pending)
+            for id, pending in known.open.items()
+            if id not in done
         }
-        idle = {id: own for id, (state, own) in outcomes.items() if state == current.state}
+        no_op_results = {
+            id: own_result for id, (state, own_result) in outcomes.items() if state == current.state
+        }
         if outcomes[request_id][1] == result:
-            stays = request_id in idle
-            found.append(
+            is_no_op = request_id in no_op_results
+            matching.append(
                 current
-                if stays
-                else _advance_linearization(current, request_id, *outcomes[request_id], idle)
+                if is_no_op
+                else _advance_linearization(
+                    current, request_id, *outcomes[request_id], no_op_results
+                )
             )
         if may_wait(current.state, request, result):
             for other, outcome in outcomes.items():
-                if other != request_id and other not in idle:
-                    after = _advance_linearization(current, other, *outcome, idle)
-                    if after not in seen:
-                        seen.add(after)
+                if other != request_id and other not in no_op_results:
+                    after = _advance_linearization(current, other, *outcome, no_op_results)
+                    if after not in visited:
+                        visited.add(after)
                         todo.append(after)
-    remaining = frozenset(each.without(request_id) for each in found)
+    remaining = frozenset(each.without(request_id) for each in matching)
     return LinearizationSet(remaining, known.open.discard(request_id))
 
 
 def _advance_linearization(
-    now: Linearization,
+    current: Linearization,
     request_id: str,
     state: Hashable,
     result: Hashable,
-    idle: dict[str, Hashable],
+    no_op_results: dict[str, Hashable],
 ) -> Linearization:
     """Return the configuration after a request changed the state.
 
-    ``idle`` holds the results of the pending requests that would not have changed it.
+    ``no_op_results`` holds the results of the pending requests that would not have changed it.
     """
-    done = tuple(sorted([*now.done, (request_id, result)], key=lambda each: each[0]))
-    return Linearization(state, done, now.without(request_id).passed.union(idle.items()))
+    done = tuple(sorted([*current.done, (request_id, result)], key=lambda each: each[0]))
+    return Linearization(
+        state, done, current.without(request_id).passed.union(no_op_results.items())
+    )

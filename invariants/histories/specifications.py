@@ -36,13 +36,13 @@ def _apply_string_op(state: Any, request: Any) -> tuple[Any, Any]:
     raise ValueError(f"unknown text operation {request!r}; choose from: get, put, append")
 
 
-def _reads_unwritten_value(part: Sequence[Operation]) -> bool:
+def _reads_unwritten_value(operations: Sequence[Operation]) -> bool:
     """Return whether a read or a successful cas observed a value that no operation writes."""
-    written = {None, *(each.request[-1] for each in part if _is_write(each.request))}
-    answered = [each for each in part if each.returned is not None]
-    found = {each.result for each in answered if each.request[0] == "read"}
-    found |= {each.request[1] for each in answered if each.request[0] == "cas" and each.result}
-    return not found <= written
+    written = {None, *(each.request[-1] for each in operations if _is_write(each.request))}
+    answered = [each for each in operations if each.returned is not None]
+    observed = {each.result for each in answered if each.request[0] == "read"}
+    observed |= {each.request[1] for each in answered if each.request[0] == "cas" and each.result}
+    return not observed <= written
 
 
 def _is_write(request: Any) -> bool:
@@ -50,41 +50,49 @@ def _is_write(request: Any) -> bool:
 
 
 def _observed_state(operation: Operation) -> tuple[Hashable, ...]:
+    """Return the state that a read or a successful cas saw, as a tuple of 0 or 1 items."""
     if not _is_write(operation.request):
         return (operation.result,)
     return (operation.request[1],) if operation.request[0] == "cas" and operation.result else ()
 
 
 def _written_state(operation: Operation) -> tuple[Hashable, ...]:
+    """Return the state that a write, put or cas leaves, as a tuple of 0 or 1 items."""
     is_set = operation.request[0] in ("write", "put", "cas") and operation.result is not False
     return (operation.request[-1],) if is_set else ()
 
 
 _MERGED_VALUE = ("any other value",)
+"""The one value that stands for all merged values in a coarsened history."""
 
 
-def _coarsened_histories(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
-    """Yield histories in which all values are merged, except a few observed near time ``stuck``.
+def _coarsened_histories(
+    operations: Sequence[Operation], stuck_at: int
+) -> Iterator[list[Operation]]:
+    """Yield histories in which all values are merged, except a few observed near a time.
 
     If each value is written only once, two values suffice to show a violation (Gibbons and Korach,
     "Testing shared memories", 1997).
     """
-    answered = (each for each in part if each.returned is not None)
-    near = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck))
-    values = list(dict.fromkeys(value for each in near for value in _observed_state(each)))
+    answered = (each for each in operations if each.returned is not None)
+    nearest_first = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck_at))
+    values = list(dict.fromkeys(value for each in nearest_first for value in _observed_state(each)))
     for count, value in enumerate(values, 1):
+        # Keep this value with each nearer one, and then with all nearer ones together.
         for kept in (*([value, other] for other in values[:count]), values[:count]):
-            yield list(_merge_other_values({None, *kept}, part))
+            yield list(_merge_other_values({None, *kept}, operations))
 
 
-def _merge_other_values(kept: set[Hashable], part: Sequence[Operation]) -> Iterator[Operation]:
-    for each in part:
-        kind, *values = each.request
-        if each.result is False and values and values[0] not in kept:
+def _merge_other_values(
+    kept: set[Hashable], operations: Sequence[Operation]
+) -> Iterator[Operation]:
+    for op in operations:
+        kind, *values = op.request
+        if op.result is False and values and values[0] not in kept:
             continue  # the value it saw may be one of the merged values
         request = (kind, *(value if value in kept else _MERGED_VALUE for value in values))
-        result = _MERGED_VALUE if kind == "read" and each.result not in kept else each.result
-        yield Operation(each.client, each.called, each.returned, request, result, each.key)
+        result = _MERGED_VALUE if kind == "read" and op.result not in kept else op.result
+        yield Operation(op.client, op.called, op.returned, request, result, op.key)
 
 
 def _apply_transaction(state: FrozenMap[str, Any], request: Any) -> tuple[Any, Any]:
@@ -92,13 +100,13 @@ def _apply_transaction(state: FrozenMap[str, Any], request: Any) -> tuple[Any, A
 
     The result is the values read, or True if there are no reads.
     """
-    found = []
+    reads = []
     for kind, key, *value in request[1:]:
         if kind == "r":
-            found.append(state.get(key))
+            reads.append(state.get(key))
         else:
             state = state.set(key, value[0] if kind == "w" else (*(state.get(key) or ()), *value))
-    return state, tuple(found) or True
+    return state, tuple(reads) or True
 
 
 REGISTER_SPEC = Specification(

@@ -1,7 +1,12 @@
 """Invariants of long-lived client connections to Services.
 
-Source: Kubernetes documentation (Virtual IPs and Service Proxies; Pod Lifecycle). What clients
-observe is compared with the containers running on the nodes and with the Pod objects in the API.
+A ``Continued`` observation is a further use of an open connection. What clients observe is compared
+with the containers running on the nodes and with the Pod objects in the API.
+
+In real Kubernetes, an open connection keeps using a pod that has left the endpoints (anomaly N7).
+The trigger ``pod_left_the_endpoints`` exempts those pairs of a Service and a pod.
+
+Source: Kubernetes documentation (Virtual IPs and Service Proxies; Pod Lifecycle).
 """
 
 from __future__ import annotations
@@ -32,16 +37,17 @@ def connections_survive_service_changes(
     """A change to a Service or its endpoints never breaks a connection to a pod that keeps
     running.
     """
-    for seen in observed:
-        if seen.outcome.fate == ANSWERED:
+    for continued in observed:
+        if continued.outcome.fate == ANSWERED:
             continue
         for machine in before.machines.values():
-            pod = machine.pods.get(seen.uid)
-            if pod is None or pod.state == "stopped":
+            sandbox = machine.pods.get(continued.uid)
+            if sandbox is None or sandbox.state == "stopped":
                 continue
-            if all(run.state == "running" and not run.restarts for run in pod.containers):
+            if all(run.state == "running" and not run.restarts for run in sandbox.containers):
                 yield (
-                    f"{seen.sentence()}, although all containers of pod {pod.key} are still running"
+                    f"{continued.sentence()}, although all "
+                    f"containers of pod {sandbox.key} are still running"
                 )
 
 
@@ -49,8 +55,9 @@ def _ready_endpoints(plane: ControlPlane, service: Service | None) -> set[str]:
     """Return the UIDs of the pods that should be ready endpoints of the Service."""
     if service is None:
         return set()
-    behind = backend_pods(service, plane.objects(Pod.kind))
-    return {pod.metadata.uid for pod in behind if endpoint_conditions(service, pod)[0]}
+    backends = backend_pods(service, plane.objects(Pod.kind))
+    # The conditions are (ready, serving, terminating).
+    return {pod.metadata.uid for pod in backends if endpoint_conditions(service, pod)[0]}
 
 
 @trigger(
@@ -64,15 +71,16 @@ def pod_left_the_endpoints(
 ) -> TriggerResult:
     """A pod stops being a ready endpoint of a Service, to which connections may still be open."""
     if seen.kind == Service.kind:
-        left = _ready_endpoints(before, before.object(Service.kind, seen.key))
-        left -= _ready_endpoints(after, after.object(Service.kind, seen.key))
-        return [(seen.key, uid) for uid in left]
-    was, now = seen.before or seen.obj, () if seen.verb == "deleted" else (seen.obj,)
+        removed = _ready_endpoints(before, before.object(Service.kind, seen.key))
+        removed -= _ready_endpoints(after, after.object(Service.kind, seen.key))
+        return [(seen.key, uid) for uid in removed]
+    # The pod was ready before the write and is not afterwards. Condition 0 is "ready".
+    old_pod, new_pods = seen.before or seen.obj, () if seen.verb == "deleted" else (seen.obj,)
     return [
         (key_of(each), seen.uid)
         for each in after.objects(Service.kind)
-        if endpoint_conditions(each, was)[0]
-        and not any(endpoint_conditions(each, pod)[0] for pod in backend_pods(each, now))
+        if endpoint_conditions(each, old_pod)[0]
+        and not any(endpoint_conditions(each, pod)[0] for pod in backend_pods(each, new_pods))
     ]
 
 
@@ -89,13 +97,14 @@ def connections_close_when_endpoint_is_removed(
     """An open connection is not served by a pod that is no longer a ready endpoint of the
     Service.
     """
-    for seen in observed:
-        service = before.object(Service.kind, seen.service)
-        if seen.outcome.fate != ANSWERED or service is None:
+    for continued in observed:
+        service = before.object(Service.kind, continued.service)
+        if continued.outcome.fate != ANSWERED or service is None:
             continue
-        if seen.uid not in _ready_endpoints(before, service):
+        if continued.uid not in _ready_endpoints(before, service):
             yield with_subject(
-                (seen.service, seen.uid),
-                f"{seen.sentence()}, although that pod is no longer a ready endpoint of Service "
-                f"{seen.service}",
+                (continued.service, continued.uid),
+                f"{continued.sentence()}, although that pod "
+                f"is no longer a ready endpoint of Service "
+                f"{continued.service}",
             )

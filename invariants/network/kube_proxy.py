@@ -45,25 +45,27 @@ def expected_backends(
     ready, terminating = set(), set()
     hints_by_backend: dict[tuple[str, int], Mapping[str, Any]] = {}
     for each in slices:
-        numbers = [p.port for p in each.ports if (p.name, p.protocol) == (port.name, port.protocol)]
+        port_numbers = [
+            p.port for p in each.ports if (p.name, p.protocol) == (port.name, port.protocol)
+        ]
         for endpoint in each.endpoints:
             if node and endpoint.node_name != node:
                 continue
             conditions = endpoint.conditions
-            for number in filter(None, numbers):
+            for number in filter(None, port_numbers):
                 if conditions.ready:
                     ready.add((endpoint.addresses[0], number))
                     hints: Any = endpoint.rest.get("hints")
                     hints_by_backend[endpoint.addresses[0], number] = hints or {}
                 elif conditions.serving and conditions.terminating:
                     terminating.add((endpoint.addresses[0], number))
-    for kind, here in near:
-        names = {
-            at: {each["name"] for each in hints.get(kind) or ()}
-            for at, hints in hints_by_backend.items()
+    for hint_field, local_name in near:
+        hinted_names = {
+            backend: {each["name"] for each in hints.get(hint_field) or ()}
+            for backend, hints in hints_by_backend.items()
         }
-        preferred = {at for at, hinted in names.items() if here in hinted}
-        if preferred and all(names.values()):
+        preferred = {backend for backend, hinted in hinted_names.items() if local_name in hinted}
+        if preferred and all(hinted_names.values()):
             return frozenset(preferred)
     return frozenset(ready or terminating)
 
@@ -87,19 +89,21 @@ def service_frontends(service: Service) -> Iterator[tuple[str, ServicePort, bool
     address = spec.cluster_ip or f"{meta.namespace}/{meta.name}"
     for port in spec.ports:
         protocol = "" if port.protocol == "TCP" else f"/{port.protocol}"
-        at = f"{address}:{port.port}{protocol}"
-        yield at, port, fields.get("internalTrafficPolicy") == "Local"
+        destination = f"{address}:{port.port}{protocol}"
+        yield destination, port, fields.get("internalTrafficPolicy") == "Local"
         if port.rest.get("nodePort"):
-            at = f"node:{port.rest['nodePort']}{protocol}"
-            yield at, port, fields.get("externalTrafficPolicy") == "Local"
+            destination = f"node:{port.rest['nodePort']}{protocol}"
+            yield destination, port, fields.get("externalTrafficPolicy") == "Local"
 
 
 def chain_backends(chain: ServiceChain | None) -> Backends:
+    """Return the backends to which a node's rules forward a destination, if it has rules."""
     backends = () if chain is None else chain.backends
     return frozenset((each.address, each.port) for each in backends)
 
 
 def format_backends(ends: Backends) -> str:
+    """Format backends as a sorted list of ``address:port`` for a message."""
     return ", ".join(f"{address}:{port}" for address, port in sorted(ends)) or "no endpoints"
 
 
@@ -112,23 +116,26 @@ def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
     """Every node's rules eventually match the current Services and endpoints, with no stale
     rules.
     """
-    wanted = {}
+    frontends = {}
     for service in plane.objects(Service.kind):
         slices = slices_of(service, plane.objects(EndpointSlice.kind))
-        for at, port, only_here in service_frontends(service):
-            wanted[at] = (port, slices, only_here)
+        for destination, port, is_local in service_frontends(service):
+            frontends[destination] = (port, slices, is_local)
     for node, machine in plane.machines.items():
         chains = machine.forwarding.chains
-        near = topology_hints_for(machine.node.metadata.labels, node)
-        for at, (port, slices, only_here) in wanted.items():
-            ends = expected_backends(
-                port, slices, node if only_here else "", () if only_here else near
+        hints = topology_hints_for(machine.node.metadata.labels, node)
+        for destination, (port, slices, is_local) in frontends.items():
+            expected = expected_backends(
+                port, slices, node if is_local else "", () if is_local else hints
             )
-            if chain_backends(chains.get(at)) != ends or at not in chains:
+            if chain_backends(chains.get(destination)) != expected or destination not in chains:
                 yield (
-                    f"node {node} forwards {at} to "
-                    f"{format_backends(chain_backends(chains.get(at)))}; expected "
-                    f"{format_backends(ends)}"
+                    f"node {node} forwards {destination} to "
+                    f"{format_backends(chain_backends(chains.get(destination)))}; expected "
+                    f"{format_backends(expected)}"
                 )
-        for at in sorted(set(chains) - set(wanted)):
-            yield f"node {node} has stale rules for {at}, which no longer belongs to any Service"
+        for destination in sorted(set(chains) - set(frontends)):
+            yield (
+                f"node {node} has stale rules for {destination}, "
+                f"which no longer belongs to any Service"
+            )

@@ -38,20 +38,20 @@ def requests_obey_network_policies(
     observed: tuple[Requested | Called, ...],
 ) -> Iterator[str]:
     """A request reaches a pod exactly if the sender's egress and the pod's ingress allow it."""
-    for seen in observed:
-        outcome = seen.outcome
+    for request in observed:
+        outcome = request.outcome
         target = before.object(Pod.kind, outcome.pod) if outcome.pod else None
         if target is None or target.metadata.uid != outcome.uid:
             continue
-        source = before.object(Pod.kind, seen.pod) if isinstance(seen, Called) else None
+        source = before.object(Pod.kind, request.pod) if isinstance(request, Called) else None
         port = outcome.port, outcome.protocol
-        sides = [_policy_allows(before, "Ingress", target, source, target, port)]
+        verdicts = [_policy_allows(before, "Ingress", target, source, target, port)]
         if source is not None:
-            sides.append(_policy_allows(before, "Egress", source, target, target, port))
-        if outcome.is_denied and (all(sides) or _is_same_pod(source, target)):
-            yield f"{seen.sentence()}, although the NetworkPolicies allow the connection"
-        elif not outcome.is_denied and False in sides and not _is_same_pod(source, target):
-            yield f"{seen.sentence()}, although the NetworkPolicies deny the connection"
+            verdicts.append(_policy_allows(before, "Egress", source, target, target, port))
+        if outcome.is_denied and (all(verdicts) or _is_same_pod(source, target)):
+            yield f"{request.sentence()}, although the NetworkPolicies allow the connection"
+        elif not outcome.is_denied and False in verdicts and not _is_same_pod(source, target):
+            yield f"{request.sentence()}, although the NetworkPolicies deny the connection"
 
 
 @transition("network", source=NETWORK_POLICY_DOCS, sees=(Called,))
@@ -59,17 +59,18 @@ def dns_queries_obey_network_policies(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
 ) -> Iterator[str]:
     """A pod resolves no name if its egress rules allow no DNS port, and any if it has none."""
-    for seen in observed:
-        rules = _applicable_policy_rules(before, "Egress", before.object(Pod.kind, seen.pod))
+    for call in observed:
+        rules = _applicable_policy_rules(before, "Egress", before.object(Pod.kind, call.pod))
         if rules is None:
-            if seen.outcome.is_denied and not seen.service:
-                yield f"{seen.sentence()}, although no NetworkPolicy restricts the pod's egress"
-        elif seen.service and not any(
+            if call.outcome.is_denied and not call.service:
+                yield f"{call.sentence()}, although no NetworkPolicy restricts the pod's egress"
+        elif call.service and not any(
             _rule_matches_port(rule, None, (number, "UDP"))
             for rule in rules
+            # OpenShift serves DNS on port 5353.
             for number in (53, 5353)
         ):
-            yield f"{seen.sentence()}, although no egress rule allows the pod's DNS queries"
+            yield f"{call.sentence()}, although no egress rule allows the pod's DNS queries"
 
 
 @transition("traffic", source="Kubernetes documentation: DNS for Services and Pods", sees=(Called,))
@@ -77,7 +78,7 @@ def pod_to_service_calls_succeed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
 ) -> Iterator[str]:
     """A pod that calls a Service by name gets a response."""
-    yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
+    yield from (describe_failed_request(call) for call in observed if call.outcome.fate != ANSWERED)
 
 
 def _is_same_pod(source: Pod | None, target: Pod) -> bool:
@@ -110,7 +111,11 @@ def _policy_allows(
     target: Pod,
     port: tuple[int, str],
 ) -> PolicyVerdict:
-    """Return whether the pod's rules allow a connection with ``other`` (None: any client)."""
+    """Return whether the pod's rules for a direction allow a connection with ``other``.
+
+    If ``other`` is None, it is any client. ``target`` is whichever of the two receives the
+    connection, and ``port`` is its (number, protocol).
+    """
     rules = _applicable_policy_rules(plane, direction, pod)
     if rules is None:
         return True
@@ -121,25 +126,33 @@ def _policy_allows(
             verdicts += (
                 [_matches_peer(plane, each, pod, other) for each in peers] if peers else [True]
             )
+    # A three-valued "or", in which None is unknown.
     return True if True in verdicts else None if None in verdicts else False
 
 
 def _rule_matches_port(rule: Any, target: Pod | None, port: tuple[int, str]) -> bool:
+    """Return whether the rule covers the port.
+
+    Without ``target``, any named port in the rule counts as a match.
+    """
     number, protocol = port
     containers = (*target.spec.containers, *target.spec.init_containers) if target else ()
-    names = {p.name for c in containers for p in c.ports if (p.container_port, p.protocol) == port}
+    port_names = {
+        p.name for c in containers for p in c.ports if (p.container_port, p.protocol) == port
+    }
     for each in rule.get("ports") or ():
-        wanted = each.get("port") or number
+        rule_port = each.get("port") or number
         if each["protocol"] == protocol and (
-            target is None or wanted in names
-            if isinstance(wanted, str)
-            else number in range(wanted, (each.get("endPort") or wanted) + 1)
+            target is None or rule_port in port_names
+            if isinstance(rule_port, str)
+            else number in range(rule_port, (each.get("endPort") or rule_port) + 1)
         ):
             return True
     return not rule.get("ports")
 
 
 def _matches_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -> PolicyVerdict:
+    """Return whether a peer in a rule for ``pod`` selects ``other``, or None if unknown."""
     if other is None or other.spec.rest.get("hostNetwork"):
         return None
     if block := peer.get("ipBlock"):
@@ -160,6 +173,7 @@ def _matches_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -
         return _matches_selector(
             selector, {**namespace.metadata.labels, NAMESPACE_NAME_LABEL: name}
         )
+    # Without a Namespace object, only the name label is known.
     keys = {*(selector.get("matchLabels") or ())}
     keys |= {each["key"] for each in selector.get("matchExpressions") or ()}
     return (

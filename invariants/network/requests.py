@@ -42,13 +42,13 @@ def _add_selected_pods(
 ) -> PodUidsByService:
     """Return ``members`` extended with the ``pods`` that these Services select."""
     for service in services:
-        wanted = dict(service.spec.selector).items()
+        selector = dict(service.spec.selector).items()
         uids = {
             pod.metadata.uid
             for pod in pods
-            if wanted
+            if selector
             and pod.metadata.namespace == service.metadata.namespace
-            and wanted <= dict(pod.metadata.labels).items()
+            and selector <= dict(pod.metadata.labels).items()
         }
         known = members.get(key_of(service), frozenset())
         if not uids <= known:
@@ -89,10 +89,13 @@ def service_routes_only_to_selected_pods(
     members: PodUidsByService,
 ) -> Iterator[str]:
     """A request to a Service reaches only a pod that the Service selects or has selected."""
-    for seen in observed:
-        pod = seen.outcome
-        if pod.uid and pod.uid not in members.get(seen.service, ()):
-            yield f"{seen.sentence()}, but Service {seen.service} has never selected pod {pod.pod}"
+    for request in observed:
+        outcome = request.outcome
+        if outcome.uid and outcome.uid not in members.get(request.service, ()):
+            yield (
+                f"{request.sentence()}, but Service {request.service} "
+                f"has never selected pod {outcome.pod}"
+            )
 
 
 @transition(
@@ -104,20 +107,21 @@ def service_local_traffic_policy_stays_on_node(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
     """If a Service's traffic policy has always been Local, requests stay on the node they enter."""
-    for seen in observed:
-        where = seen.outcome.node
-        if not seen.entry or not where or where == seen.entry:
+    for request in observed:
+        backend_node = request.outcome.node
+        if not request.entry or not backend_node or backend_node == request.entry:
             continue
-        policy = "internalTrafficPolicy" if seen.client else "externalTrafficPolicy"
+        policy = "internalTrafficPolicy" if request.client else "externalTrafficPolicy"
         versions = [
             each
             for each in (*after.config.objects, *after.config.edits)
-            if isinstance(each, Service) and key_of(each) == seen.service
+            if isinstance(each, Service) and key_of(each) == request.service
         ]
         if versions and all(each.spec.rest.get(policy) == "Local" for each in versions):
             yield (
-                f"{seen.sentence()}; the request entered at node {seen.entry} and went to node "
-                f"{where}, although {policy} is Local"
+                f"{request.sentence()}; the request entered "
+                f"at node {request.entry} and went to node "
+                f"{backend_node}, although {policy} is Local"
             )
 
 
@@ -144,24 +148,26 @@ def service_with_ready_pod_eventually_responds(
     plane: ControlPlane, latest: LatestRequests
 ) -> Iterator[str]:
     """Requests to a Service with a ready pod eventually succeed, by name and through an Ingress."""
-    for seen in latest.values():
-        service = plane.object(Service.kind, seen.service)
+    for request in latest.values():
+        service = plane.object(Service.kind, request.service)
         if (
             service is None
-            or seen.outcome.fate == ANSWERED
-            or seen.outcome.is_denied
-            or has_restricted_backends(service, seen)
+            or request.outcome.fate == ANSWERED
+            or request.outcome.is_denied
+            or has_restricted_backends(service, request)
         ):
             continue
         pods = backend_pods(service, plane.objects(Pod.kind))
+        # The conditions are (ready, serving, terminating).
         if any(endpoint_conditions(service, pod)[1] for pod in pods):
-            yield f"{seen.sentence()}, although Service {seen.service} has a serving pod"
+            yield f"{request.sentence()}, although Service {request.service} has a serving pod"
 
 
 def has_restricted_backends(service: Service, seen: Requested) -> bool:
     """Return whether the request is restricted to node-local pods or addressed to a single pod."""
     fields = service.spec.rest
     policies = (fields.get("internalTrafficPolicy"), fields.get("externalTrafficPolicy"))
+    # A DNS name with more than one dot names a single pod of the Service.
     return "Local" in policies or (bool(seen.client) and seen.to.count(".") > 1)
 
 
@@ -194,6 +200,7 @@ def session_affinity_targets(
 ) -> SessionAffinityState:
     """The pod that last served each client. Rewriting a node's rules resets its entries."""
     if isinstance(seen, RulesWritten):
+        # A key is "client entry-node destination".
         remaining = {
             client_key: pod
             for client_key, pod in known.pods.items()
@@ -202,34 +209,35 @@ def session_affinity_targets(
         return (
             known if len(remaining) == len(known.pods) else evolve(known, pods=FrozenMap(remaining))
         )
-    seconds = _affinity_timeout(after, seen)
-    if not seconds or not seen.outcome.uid:
+    timeout = _affinity_timeout(after, seen)
+    if not timeout or not seen.outcome.uid:
         return known
     client_key = f"{seen.client} {seen.entry} {seen.to}"
     previous = known.pods.get(client_key)
-    broken = known.broken
-    if previous and previous.pod != seen.outcome.uid and after.clock - previous.at < seconds:
-        broken = (
-            *broken,
+    violations = known.broken
+    if previous and previous.pod != seen.outcome.uid and after.clock - previous.at < timeout:
+        violations = (
+            *violations,
             f"{seen.sentence()}, but sessionAffinity ClientIP requires the pod that served this "
             "client before",
         )
     return SessionAffinityState(
-        known.pods.set(client_key, _SessionAffinityEntry(seen.outcome.uid, after.clock)), broken
+        known.pods.set(client_key, _SessionAffinityEntry(seen.outcome.uid, after.clock)), violations
     )
 
 
-def _affinity_timeout(plane: ControlPlane, seen: Requested) -> int:
+def _affinity_timeout(plane: ControlPlane, request: Requested) -> int:
     """Return the shortest session affinity timeout of any version of the Service, in seconds.
 
     0 means no affinity.
     """
     timeouts = []
     for each in (*plane.config.objects, *plane.config.edits):
-        if isinstance(each, Service) and key_of(each) == seen.service:
+        if isinstance(each, Service) and key_of(each) == request.service:
             fields: Any = each.spec.rest
+            # The API's default timeout is three hours.
             config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
-            has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(seen.entry)
+            has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(request.entry)
             timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
     return min(timeouts, default=0)
 
@@ -256,12 +264,12 @@ def serving_pod_keys(plane: ControlPlane, service: Service) -> Iterator[str]:
     """
     for pod in backend_pods(service, plane.objects(Pod.kind)):
         machine = plane.machines.get(pod.spec.node_name)
-        runs = None if machine is None else machine.pods.get(pod.metadata.uid)
-        if runs is not None and runs.ready and runs.state == "running":
+        sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
+        if sandbox is not None and sandbox.ready and sandbox.state == "running":
             yield key_of(pod)
 
 
 @sometimes("network", source="KEP-1669", reads=lambda plane: None, ghosts=(last_requests,))
 def client_request_failed(nothing: None, latest: LatestRequests) -> bool:
     """A client request has failed."""
-    return any(seen.outcome.fate != ANSWERED for seen in latest.values())
+    return any(request.outcome.fate != ANSWERED for request in latest.values())

@@ -27,8 +27,8 @@ def prefers_same_zone(service: Service) -> bool:
 
 def zone_of(plane: ControlPlane, node: str) -> str:
     """Return the node's zone label from the API, or "" if it has none."""
-    found = plane.object(Node.kind, node)
-    return "" if found is None else found.metadata.labels.get(ZONE_LABEL, "")
+    node_object = plane.object(Node.kind, node)
+    return "" if node_object is None else node_object.metadata.labels.get(ZONE_LABEL, "")
 
 
 @eventually(
@@ -40,13 +40,13 @@ def zone_of(plane: ControlPlane, node: str) -> str:
 def traffic_distribution_sets_zone_hints(plane: ControlPlane) -> Iterator[str]:
     """Each ready endpoint of a Service with trafficDistribution gets a hint for its own zone."""
     for service in filter(prefers_same_zone, plane.objects(Service.kind)):
-        for each in slices_of(service, plane.objects(EndpointSlice.kind)):
-            for endpoint in each.endpoints:
+        for endpoint_slice in slices_of(service, plane.objects(EndpointSlice.kind)):
+            for endpoint in endpoint_slice.endpoints:
                 zone = zone_of(plane, endpoint.node_name)
                 hints = endpoint.rest.get("hints") or {}
-                names = [one["name"] for one in hints.get("forZones") or ()]
-                if endpoint.conditions.ready and zone and names != [zone]:
+                hinted_zones = [hint["name"] for hint in hints.get("forZones") or ()]
+                if endpoint.conditions.ready and zone and hinted_zones != [zone]:
                     yield (
                         f"endpoint {endpoint.pod} is in zone {zone}, but its zone hints are: "
-                        f"{', '.join(names) or 'none'}"
+                        f"{', '.join(hinted_zones) or 'none'}"
                     )

@@ -49,6 +49,8 @@ REJECTION_PREFIX = "the API server rejects"
 """The start of the message that reports a rejected create request."""
 
 RejectionsByWorkload = FrozenMap[Uid, str]
+"""Why the last create request for a workload was rejected, by the workload's UID."""
+
 
 _REASON_BY_FILTER_MESSAGE = {
     AFFINITY_NOT_MET: FailureReason.AFFINITY,
@@ -66,7 +68,7 @@ class RejectionDetails(NamedTuple):
 
 
 def describe_rejection(text: str, kind: str, response: Response) -> str:
-    """Return the text with the facts of the API server's response."""
+    """Return the message ``text`` with the details of the rejection attached to it."""
     return attach_rejection_facts(
         response, text, RejectionDetails(kind, response.message, response.causes)
     )
@@ -77,13 +79,13 @@ def refusals(
     known: RejectionsByWorkload, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> RejectionsByWorkload:
     """The reason why the last create request for each workload was rejected, by workload UID."""
-    request, answer = seen.request, seen.response
+    request, response = seen.request, seen.response
     if not isinstance(request, Create) or (uid := _owning_workload_uid(after, request.obj)) is None:
         return known
-    if answer.code not in (403, 422):
+    if response.code not in (403, 422):
         return known.discard(uid)
-    text = f"{REJECTION_PREFIX} a {request.obj.kind}: {answer.message}"
-    return known.set(uid, describe_rejection(text, request.obj.kind, answer))
+    text = f"{REJECTION_PREFIX} a {request.obj.kind}: {response.message}"
+    return known.set(uid, describe_rejection(text, request.obj.kind, response))
 
 
 def _owning_workload_uid(plane: ControlPlane, obj: KubeObject) -> Uid | None:
@@ -93,8 +95,10 @@ def _owning_workload_uid(plane: ControlPlane, obj: KubeObject) -> Uid | None:
     """
     owner, meta = controller_of(obj), obj.metadata
     if isinstance(obj, PersistentVolumeClaim):
-        sets = (s.metadata for s in plane.objects("StatefulSet"))
-        candidates = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
+        stateful_sets = (s.metadata for s in plane.objects("StatefulSet"))
+        candidates = (
+            s for s in stateful_sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}")
+        )
         return next((s.uid for s in candidates if s.namespace == meta.namespace), None)
     if owner is None:
         return None
@@ -125,10 +129,10 @@ def _explain_unready_pod(plane: ControlPlane, pod: Pod) -> str:
         if waiting is not None and waiting.rest.get("message"):
             text = f"pod {key_of(pod)} is waiting: {waiting.reason}: {waiting.rest['message']}"
             reason = _reason_for_waiting(plane, pod, waiting.reason)
-            absent = (
+            missing = (
                 _missing_references(plane, pod) if reason is FailureReason.CONFIG_MISSING else ()
             )
-            return attach_facts(text, reason, names=(waiting.reason, *absent))
+            return attach_facts(text, reason, names=(waiting.reason, *missing))
     return attach_facts(f"pod {key_of(pod)} has started but is not ready", FailureReason.NOT_READY)
 
 
@@ -148,12 +152,13 @@ def _missing_references(plane: ControlPlane, pod: Pod) -> list[str]:
 
 
 def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> FailureReason | None:
+    """Return the FailureReason for a container's waiting ``reason``, or None."""
     if reason not in ("ContainerCreating", "PodInitializing"):
         return FailureReason.CONFIG_MISSING if reason == "CreateContainerConfigError" else None
-    lacks_files = any(_is_reference_missing(plane, each) for each in volume_references(pod))
+    lacks_config = any(_is_reference_missing(plane, each) for each in volume_references(pod))
     return (
         FailureReason.NOT_ATTACHED
-        if any(pod_claim_keys(pod)) and not lacks_files
+        if any(pod_claim_keys(pod)) and not lacks_config
         else FailureReason.CONFIG_MISSING
     )
 
@@ -164,16 +169,16 @@ def _explain_unbound_claim(plane: ControlPlane, claim: PersistentVolumeClaim) ->
     if claim.status.phase == "Bound" or waits_for_first_consumer(storage_class):
         return ""
     name = storage_class_name_of(claim)
-    lacking = f"StorageClass {name} does not exist" if name else "it has no StorageClass"
+    class_problem = f"StorageClass {name} does not exist" if name else "it has no StorageClass"
     return (
         "no available PersistentVolume matches it, and "
-        f"{(lacking if storage_class is None else 'none is provisioned')}"
+        f"{(class_problem if storage_class is None else 'none is provisioned')}"
     )
 
 
 def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
     """Yield why the first pending pod cannot be scheduled, counting the nodes for each reason."""
-    pod, number = waiting[0], format_count(len(waiting), "pod")
+    pod, pod_count = waiting[0], format_count(len(waiting), "pod")
     for key in pod_claim_keys(pod) if is_pvc_binding_enabled(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
         name = f"{PersistentVolumeClaim.kind} {key}"
@@ -183,7 +188,7 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
             )
             return
         if claim is None:
-            text = f"{number} cannot be scheduled: {name} does not exist"
+            text = f"{pod_count} cannot be scheduled: {name} does not exist"
             yield attach_facts(
                 text, FailureReason.UNSCHEDULABLE, FailureReason.CLAIM_MISSING, objects=[name]
             )
@@ -191,17 +196,17 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
     all_pods = plane.objects(Pod.kind)
     if len(nodes) * len(all_pods) > MAX_NODE_POD_PAIRS:
-        yield attach_facts(f"{number} cannot be scheduled", FailureReason.UNSCHEDULABLE)
+        yield attach_facts(f"{pod_count} cannot be scheduled", FailureReason.UNSCHEDULABLE)
         return
     placed = [
         (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
     ]
-    devices = ", ".join(key for _, key in claim_references(pod.metadata.namespace, pod.spec))
+    device_claims = ", ".join(key for _, key in claim_references(pod.metadata.namespace, pod.spec))
     nodes_by_reason = Counter(
         "node(s) were unschedulable"
         if node.spec.unschedulable
         else find_unfit_reason(pod, node, nodes, placed)
-        or (devices and f"the devices of claim {devices} cannot be allocated")
+        or (device_claims and f"the devices of claim {device_claims} cannot be allocated")
         or ("the pod's volume is not accessible" if any(pod_claim_keys(pod)) else "the pod fits")
         for node in nodes.values()
     )
@@ -209,7 +214,7 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
         f"{count} {why}" if why.startswith("node(s)") else f"{format_count(count, 'node')}: {why}"
         for why, count in nodes_by_reason.most_common()
     )
-    filters = map(_REASON_BY_FILTER_MESSAGE.get, nodes_by_reason)
+    filter_reasons = map(_REASON_BY_FILTER_MESSAGE.get, nodes_by_reason)
     yield attach_facts(
-        f"{number} cannot be scheduled ({reasons})", FailureReason.UNSCHEDULABLE, *filters
+        f"{pod_count} cannot be scheduled ({reasons})", FailureReason.UNSCHEDULABLE, *filter_reasons
     )

@@ -1,4 +1,4 @@
-"""Checks that each object has its intended effect, such as a claim being bound to a volume.
+"""Checks that each object has its intended effect, such as a claim being bound.
 
 As in ``rollouts_and_drains.py``, Kubernetes guarantees none of these: they depend on the manifests.
 Each is checked on its own, in a small converged cluster that contains only the relevant objects.
@@ -67,11 +67,11 @@ def workload_pods_pass_admission(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """The API server admits the pods that controllers create from their templates."""
-    for seen in observed:
-        request, answer = seen.request, seen.response
-        if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
-            text = f"the API server rejects a pod from {seen.process}: {answer.message}"
-            yield describe_rejection(text, Pod.kind, answer)
+    for exchange in observed:
+        request, response = exchange.request, exchange.response
+        if isinstance(request, Create) and isinstance(request.obj, Pod) and response.code >= 400:
+            text = f"the API server rejects a pod from {exchange.process}: {response.message}"
+            yield describe_rejection(text, Pod.kind, response)
 
 
 @eventually(
@@ -82,6 +82,7 @@ def workload_pods_pass_admission(
 def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
     """The Service port of every in-cluster admission webhook eventually has a ready pod."""
     ready = {pod.metadata.uid for pod in plane.objects(Pod.kind) if pod.status.ready}
+    # (namespace, Service name, port name) for each port that has a ready pod.
     served = {
         (each.metadata.namespace, each.metadata.labels.get(SERVICE_NAME_LABEL), port.name)
         for each in plane.objects(EndpointSlice.kind)
@@ -94,13 +95,19 @@ def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
         ):
             if obj.metadata.annotations.get(f"webhook.wavetank/{hook['name']}") != "in-cluster":
                 continue
-            to = hook["clientConfig"]["service"]
-            key, number = f"{to['namespace']}/{to['name']}", to.get("port", 443)
+            reference = hook["clientConfig"]["service"]
+            key, port_number = (
+                f"{reference['namespace']}/{reference['name']}",
+                reference.get("port", 443),
+            )
             service = plane.object("Service", key)
-            ports = [p.name for p in service.spec.ports if p.port == number] if service else []
-            if not any((to["namespace"], to["name"], port) in served for port in ports):
+            ports = [p.name for p in service.spec.ports if p.port == port_number] if service else []
+            if not any(
+                (reference["namespace"], reference["name"], port) in served for port in ports
+            ):
                 yield attach_facts(
-                    f"failed calling webhook {hook['name']}: no ready pod serves port {number} of "
+                    f"failed calling webhook {hook['name']}: "
+                    f"no ready pod serves port {port_number} of "
                     f"Service {key}",
                     names=[hook["name"]],
                 )
@@ -111,10 +118,10 @@ def manifests_pass_admission(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """The API server admits the objects that users apply."""
-    for seen in observed:
-        if seen.process == KUBECTL and seen.response.code == 403:
-            text = f"the user's request is rejected: {seen.response.message}"
-            yield describe_rejection(text, "", seen.response)
+    for exchange in observed:
+        if exchange.process == KUBECTL and exchange.response.code == 403:
+            text = f"the user's request is rejected: {exchange.response.message}"
+            yield describe_rejection(text, "", exchange.response)
 
 
 @transition(
@@ -126,12 +133,12 @@ def healthy_container_does_not_restart_loop(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A healthy container is not restarted repeatedly."""
-    for seen in observed:
-        for status in container_statuses_of(seen.obj) if seen.kind == Pod.kind else ():
+    for event in observed:
+        for status in container_statuses_of(event.obj) if event.kind == Pod.kind else ():
             if status.restart_count > 1:
                 last = status.last_state.terminated
                 why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
-                yield f"container {status.name} of pod {seen.key} is restarted repeatedly{why}"
+                yield f"container {status.name} of pod {event.key} is restarted repeatedly{why}"
 
 
 @eventually(
@@ -184,11 +191,11 @@ def hpa_does_not_scale_up_at_low_load(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A HorizontalPodAutoscaler does not scale up while the usage per pod stays low."""
-    for seen in observed:
-        is_scaled = seen.by == "horizontal-pod-autoscaler" and seen.kind == Deployment.kind
-        if is_scaled and seen.obj.spec.replicas > seen.before.spec.replicas:
+    for event in observed:
+        is_scaled = event.by == "horizontal-pod-autoscaler" and event.kind == Deployment.kind
+        if is_scaled and event.obj.spec.replicas > event.before.spec.replicas:
             yield (
-                f"the HorizontalPodAutoscaler scaled up Deployment {seen.key} although the load "
+                f"the HorizontalPodAutoscaler scaled up Deployment {event.key} although the load "
                 "is unchanged"
             )
 
@@ -209,16 +216,16 @@ def pvc_is_eventually_bound(plane: ControlPlane) -> Iterator[str]:
 def workload_selector_matches_no_extra_pods(plane: ControlPlane) -> Iterator[str]:
     """A workload's selector matches no more pods than its desired replicas."""
     for owner in long_running_workloads(plane):
-        found = sum(
+        matched = sum(
             pod.metadata.namespace == owner.metadata.namespace
             and selector_matches(owner.spec.selector, pod.metadata.labels)
             for pod in plane.objects(Pod.kind)
         )
-        if found > getattr(owner.spec, "replicas", found):
+        if matched > getattr(owner.spec, "replicas", matched):
             wanted = format_count(owner.spec.replicas, "pod")
             yield (
                 f"{owner.kind} {key_of(owner)} should have {wanted}, but its selector matches "
-                f"{found} pods"
+                f"{matched} pods"
             )
 
 
@@ -251,10 +258,10 @@ def deployment_slow_start_meets_progress_deadline(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A Deployment does not exceed its progress deadline just because its pods start slowly."""
-    for seen in observed:
-        for condition in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
+    for event in observed:
+        for condition in event.obj.status.conditions if event.kind == Deployment.kind else ():
             if condition.reason == "ProgressDeadlineExceeded":
-                yield f"Deployment {seen.key} reports {condition.reason}"
+                yield f"Deployment {event.key} reports {condition.reason}"
 
 
 @transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))
@@ -262,7 +269,9 @@ def service_request_reaches_listening_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
     """A request to a Service or an Ingress reaches a listening pod."""
-    yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
+    yield from (
+        describe_failed_request(request) for request in observed if request.outcome.fate != ANSWERED
+    )
 
 
 def _resolves_in_dns(plane: ControlPlane, name: str) -> bool:
@@ -285,6 +294,9 @@ def statefulset_pod_resolves_in_dns(plane: ControlPlane) -> Iterator[str]:
 
 
 def is_checked_in_isolation(invariant: Invariant) -> bool:
-    """Return whether the invariant is checked in experiments only, and not on a whole cluster."""
+    """Return whether the invariant is checked only on a small cluster of relevant objects.
+
+    Such an invariant is not checked on the whole cluster.
+    """
     modules = (f"{__package__}.{name}" for name in ("object_intent", "pod_intent", "upgrades"))
     return invariant.check.__module__ in modules

@@ -56,10 +56,11 @@ def _explain_unfinished_pod(pod: Pod) -> Iterator[str]:
             f"pod {key_of(pod)} fails: {pod.status.reason}", names=[pod.status.reason]
         )
     for status in container_statuses_of(pod):
-        end = status.state.terminated or status.last_state.terminated
-        if end is not None and end.reason == "OOMKilled":
+        termination = status.state.terminated or status.last_state.terminated
+        if termination is not None and termination.reason == "OOMKilled":
             yield attach_facts(
-                f"container {status.name} of pod {key_of(pod)} is OOMKilled", names=[end.reason]
+                f"container {status.name} of pod {key_of(pod)} is OOMKilled",
+                names=[termination.reason],
             )
     statuses = pod.status.container_statuses
     ended = [each.name for each in statuses if each.state.terminated]
@@ -76,9 +77,9 @@ def cronjob_does_not_replace_job_before_completion(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A CronJob does not delete a Job whose containers behave as declared before it completes."""
-    for seen in observed:
-        if seen.kind == Job.kind and seen.verb == "deleted" and seen.obj.status.active:
-            yield f"Job {seen.key} is deleted by {seen.by} while it runs"
+    for event in observed:
+        if event.kind == Job.kind and event.verb == "deleted" and event.obj.status.active:
+            yield f"Job {event.key} is deleted by {event.by} while it runs"
 
 
 @always("operations", source="Kubernetes documentation: Pod Lifecycle, termination", each=machines)
@@ -100,32 +101,34 @@ def long_running_pods_are_not_preempted(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The scheduler preempts no long-running pod. One of negative priority is meant to give way."""
-    for seen in observed:
-        if seen.kind != Pod.kind or not seen.by.startswith("scheduler") or seen.before is None:
+    for event in observed:
+        if event.kind != Pod.kind or not event.by.startswith("scheduler") or event.before is None:
             continue
-        pod = seen.before
-        is_removed = is_active(pod) and (seen.verb == "deleted" or not is_active(seen.obj))
+        pod = event.before
+        is_removed = is_active(pod) and (event.verb == "deleted" or not is_active(event.obj))
         if is_removed and pod.spec.restart_policy == "Always" and pod.spec.priority >= 0:
             owner = controller_of(pod)
-            stored = owner and after.object(owner.kind, f"{pod.metadata.namespace}/{owner.name}")
-            top = (stored and controller_of(stored)) or owner
-            of = "" if top is None else f" of {top.kind} {top.name}"
-            yield f"pod {seen.key}{of} is preempted on node {pod.spec.node_name}"
+            owner_object = owner and after.object(
+                owner.kind, f"{pod.metadata.namespace}/{owner.name}"
+            )
+            workload = (owner_object and controller_of(owner_object)) or owner
+            of_workload = "" if workload is None else f" of {workload.kind} {workload.name}"
+            yield f"pod {event.key}{of_workload} is preempted on node {pod.spec.node_name}"
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
 def pdb_counts_only_long_running_pods(plane: ControlPlane) -> Iterator[str]:
     """A PodDisruptionBudget counts no more healthy pods than there are ready long-running ones."""
     for budget in plane.objects(PodDisruptionBudget.kind):
-        servers = sum(
+        long_running = sum(
             is_ready(pod) and selector_matches(budget.spec.selector, pod.metadata.labels)
             for pod in plane.objects(Pod.kind)
             if not _belongs_to_job(pod)
         )
-        if budget.status.current_healthy > servers:
+        if budget.status.current_healthy > long_running:
             yield (
                 f"PodDisruptionBudget {key_of(budget)} counts {budget.status.current_healthy} "
-                f"healthy pods, of which {servers} are not a Job's"
+                f"healthy pods, of which {long_running} are not a Job's"
             )
 
 

@@ -49,18 +49,20 @@ PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-
 """Labels that identify a single pod of a StatefulSet."""
 
 ROUNDS_SAVED_WITHOUT_FAULTS = BASE_ROUNDS - 12
-"""Rounds subtracted from the bound for recovery from faults, some of which take minutes to detect.
-Two minutes remain.
+"""Rounds by which the time limit is shorter in a run without faults.
+
+``BASE_ROUNDS`` allows for faults that take minutes to detect. Without them, 12 rounds (two minutes)
+suffice.
 """
 
 
 def _rounds_to_finish(plane: ControlPlane) -> int:
     """Return the rounds needed for every rollout to finish and every grace period to elapse."""
-    graces = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
+    grace_periods = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
     return (
         rounds_to_converge(plane)
         - ROUNDS_SAVED_WITHOUT_FAULTS
-        + max(graces, default=0) // SECONDS_PER_ROUND
+        + max(grace_periods, default=0) // SECONDS_PER_ROUND
     )
 
 
@@ -78,19 +80,19 @@ def service_keeps_ready_pod_during_operations(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A Service with ready pods keeps at least one during any rollout, drain or scaling."""
-    for seen in observed:
-        if seen.kind != Pod.kind or not _can_receive_traffic(seen.before):
+    for event in observed:
+        if event.kind != Pod.kind or not _can_receive_traffic(event.before):
             continue
-        if seen.verb != "deleted" and (_can_receive_traffic(seen.obj) or is_terminal(seen.obj)):
+        if event.verb != "deleted" and (_can_receive_traffic(event.obj) or is_terminal(event.obj)):
             continue  # a pod that has completed is not an outage
-        space, labels = seen.obj.metadata.namespace, seen.obj.metadata.labels
+        namespace, labels = event.obj.metadata.namespace, event.obj.metadata.labels
         for service in after.objects(Service.kind):
             selector = LabelSelector(service.spec.selector)
-            if service.metadata.namespace != space or not service.spec.selector:
+            if service.metadata.namespace != namespace or not service.spec.selector:
                 continue
-            if not matches(selector, labels) or _is_per_pod_service(after, service, seen.obj):
+            if not matches(selector, labels) or _is_per_pod_service(after, service, event.obj):
                 continue
-            others = (pod for pod in after.objects(Pod.kind) if pod.metadata.namespace == space)
+            others = (pod for pod in after.objects(Pod.kind) if pod.metadata.namespace == namespace)
             if not any(
                 _can_receive_traffic(pod) and matches(selector, pod.metadata.labels)
                 for pod in others
@@ -98,7 +100,7 @@ def service_keeps_ready_pod_during_operations(
                 name = f"Service {key_of(service)}"
                 yield attach_facts(f"{name} has no ready endpoints", about=name)
                 yield attach_facts(
-                    f"pod {seen.key} was its last ready pod", objects=[f"Pod {seen.key}"]
+                    f"pod {event.key} was its last ready pod", objects=[f"Pod {event.key}"]
                 )
 
 
@@ -124,8 +126,8 @@ def planned_node_drain_completes(plane: ControlPlane) -> Iterator[str]:
     for node in draining_nodes(plane):
         remaining = _pods_to_evict(plane, node)
         for budget in plane.objects(PodDisruptionBudget.kind):
-            guarded = [pod for pod in remaining if _budget_selects(budget, pod)]
-            if guarded:
+            protected = [pod for pod in remaining if _budget_selects(budget, pod)]
+            if protected:
                 name = f"{budget.kind} {key_of(budget)}"
                 yield attach_facts(
                     f"{name} allows 0 disruptions", FailureReason.NO_DISRUPTIONS, about=name
@@ -150,19 +152,19 @@ def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
 def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
     """Yield a message about the unready or unscheduled pods that the budget is waiting for."""
     pods = [each for each in plane.objects(Pod.kind) if _budget_selects(budget, each)]
-    waiting = [pod for pod in pods if not pod.spec.node_name and not is_terminal(pod)]
+    unscheduled = [pod for pod in pods if not pod.spec.node_name and not is_terminal(pod)]
     unready = [
         pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
     ]
-    if awaited := len(unready or waiting):
+    if awaited := len(unready or unscheduled):
         goal = "become ready" if unready else "be scheduled"
         text = f"the budget is waiting for {format_count(awaited, 'pod')} to {goal}"
         yield attach_facts(text, FailureReason.BUDGET_WAITS)
 
 
 def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
-    same_space = budget.metadata.namespace == pod.metadata.namespace
-    return same_space and matches(budget.spec.selector, pod.metadata.labels)
+    same_namespace = budget.metadata.namespace == pod.metadata.namespace
+    return same_namespace and matches(budget.spec.selector, pod.metadata.labels)
 
 
 @eventually(
@@ -193,9 +195,7 @@ def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
 
 
 def _is_rollout_on_hold(owner: Any) -> bool:
-    """Return whether old pods are kept on purpose: the rollout is paused, OnDelete or
-    partitioned.
-    """
+    """Return whether the rollout is paused, OnDelete or partitioned, and so keeps old pods."""
     if isinstance(owner, Deployment):
         return owner.spec.paused
     if isinstance(owner, ReplicaSet):
@@ -221,15 +221,15 @@ def describe_missing_pods(
         and not is_terminal(pod)
         and (not pod.spec.node_name or pod.spec.node_name in nodes)
     ]
-    wanted = (
+    desired = (
         owner.status.desired_number_scheduled
         if isinstance(owner, DaemonSet)
         else owner.spec.replicas
     )
-    new = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
-    ready = sum(map(_can_receive_traffic, new))
-    if ready < wanted:
+    updated = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
+    ready = sum(map(_can_receive_traffic, updated))
+    if ready < desired:
         name = f"{owner.kind} {key_of(owner)}"
         yield attach_facts(f"{name} {TOO_FEW_PODS_SUFFIX}", about=name)
-        yield f"{ready} of {wanted:,} pods are up to date and ready"
+        yield f"{ready} of {desired:,} pods are up to date and ready"
         yield from (refused,) if refused else explain_missing_pods(plane, pods)

@@ -34,17 +34,20 @@ def service_drops_no_requests_during_operations(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
     """No request to a Service fails while the Service has a serving pod."""
-    for seen in observed:
-        service = after.object(Service.kind, seen.service)
-        if service is None or seen.outcome.fate == ANSWERED or seen.outcome.is_denied:
+    for request in observed:
+        service = after.object(Service.kind, request.service)
+        if service is None or request.outcome.fate == ANSWERED or request.outcome.is_denied:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
             yield attach_facts(
-                f"Service {seen.service} drops requests", about=f"Service {seen.service}"
+                f"Service {request.service} drops requests", about=f"Service {request.service}"
             )
-            pod = after.object(Pod.kind, seen.outcome.pod)
-            is_early = pod is not None and not is_deleting(pod)
-            yield attach_facts(seen.sentence(), FailureReason.NOT_LISTENING if is_early else None)
+            pod = after.object(Pod.kind, request.outcome.pod)
+            # A pod that drops a request although it is not terminating is not listening yet.
+            is_live_pod = pod is not None and not is_deleting(pod)
+            yield attach_facts(
+                request.sentence(), FailureReason.NOT_LISTENING if is_live_pod else None
+            )
 
 
 @eventually(

@@ -48,13 +48,17 @@ def upgrade_changes_are_accepted_by_apiserver(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """The API server accepts every object that a user creates or patches."""
-    for seen in observed:
-        answer = seen.response
-        if seen.process == KUBECTL and not answer.ok and not isinstance(seen.request, Get | Delete):
-            why = "; ".join(dict.fromkeys(f"{c.field}: {c.message}" for c in answer.causes))
-            kind, key = request_target(seen.request)
+    for exchange in observed:
+        response = exchange.response
+        if (
+            exchange.process == KUBECTL
+            and not response.ok
+            and not isinstance(exchange.request, Get | Delete)
+        ):
+            causes = "; ".join(dict.fromkeys(f"{c.field}: {c.message}" for c in response.causes))
+            kind, key = request_target(exchange.request)
             yield describe_rejection(
-                f"{kind} {key} is rejected: {why or answer.message}", kind, answer
+                f"{kind} {key} is rejected: {causes or response.message}", kind, response
             )
 
 
@@ -63,24 +67,26 @@ def upgrade_keeps_service_port_backed_by_ready_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A port of a Service that had a ready pod still has one after the Service is changed."""
-    for seen in observed:
-        if seen.kind != Service.kind or seen.before is None or seen.verb == "deleted":
+    for event in observed:
+        if event.kind != Service.kind or event.before is None or event.verb == "deleted":
             continue
-        old, new = seen.before, seen.obj
-        was, now = _ready_pods(after, old), _ready_pods(after, new)
-        if was and new.spec.selector and not now:
-            wanted = new.spec.selector.items() - was[0].metadata.labels.items()
-            labels = ", ".join(f"{key}={value}" for key, value in sorted(wanted))
-            text = f"Service {seen.key} has no ready endpoints: no running pod has {labels}"
+        old, new = event.before, event.obj
+        old_pods, new_pods = _ready_pods(after, old), _ready_pods(after, new)
+        if old_pods and new.spec.selector and not new_pods:
+            unmatched = new.spec.selector.items() - old_pods[0].metadata.labels.items()
+            labels = ", ".join(f"{key}={value}" for key, value in sorted(unmatched))
+            text = f"Service {event.key} has no ready endpoints: no running pod has {labels}"
             yield attach_facts(text, FailureReason.NO_ENDPOINTS)
             continue
-        ports = {(port.port, port.protocol): port for port in old.spec.ports}
-        for port in new.spec.ports if now else ():
-            earlier = ports.get((port.port, port.protocol))
-            had = earlier is not None and any(_serves_port(pod, earlier) for pod in was)
-            if had and not any(_serves_port(pod, port) for pod in now):
+        old_ports = {(port.port, port.protocol): port for port in old.spec.ports}
+        for port in new.spec.ports if new_pods else ():
+            old_port = old_ports.get((port.port, port.protocol))
+            was_served = old_port is not None and any(
+                _serves_port(pod, old_port) for pod in old_pods
+            )
+            if was_served and not any(_serves_port(pod, port) for pod in new_pods):
                 yield attach_facts(
-                    f"Service {seen.key} has no backend for port {port.port}: no running pod has "
+                    f"Service {event.key} has no backend for port {port.port}: no running pod has "
                     f"the targetPort {port.target_port}",
                     FailureReason.NO_PORT,
                 )
@@ -99,14 +105,17 @@ def _ready_pods(plane: ControlPlane, service: Service) -> list[Pod]:
 
 
 def _serves_port(pod: Pod, port: ServicePort) -> bool:
-    """Return whether the pod lists or probes the target port. One with no ports has any number."""
+    """Return whether the pod declares or probes the target port.
+
+    A pod that mentions no port at all is assumed to serve any port number.
+    """
     target = port.target_port or port.port
     containers = (*pod.spec.init_containers, *pod.spec.containers)
-    known = {each for c in containers for p in c.ports for each in (p.container_port, p.name)}
+    pod_ports = {each for c in containers for p in c.ports for each in (p.container_port, p.name)}
     probes = (c.readiness_probe.rest for c in containers if c.readiness_probe is not None)
     handlers = (probe.get(name) for probe in probes for name in ("httpGet", "tcpSocket", "grpc"))
-    known |= {each["port"] for each in handlers if each and isinstance(each.get("port"), int)}
-    return target in known or (isinstance(target, int) and not known)
+    pod_ports |= {each["port"] for each in handlers if each and isinstance(each.get("port"), int)}
+    return target in pod_ports or (isinstance(target, int) and not pod_ports)
 
 
 @transition("operations", source="Helm documentation: helm upgrade", sees=(Answered,))
@@ -114,26 +123,30 @@ def upgrade_deletes_no_referenced_object(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """A user deletes no object that a remaining object refers to."""
-    for seen in observed:
-        if seen.process == KUBECTL and isinstance(seen.request, Delete) and seen.response.ok:
-            gone = before.stored_object(seen.request.kind, seen.request.key)
+    for exchange in observed:
+        if (
+            exchange.process == KUBECTL
+            and isinstance(exchange.request, Delete)
+            and exchange.response.ok
+        ):
+            deleted = before.stored_object(exchange.request.kind, exchange.request.key)
             stored = (each.value for each in after.store.keys.values())
-            users = [
+            referrers = [
                 f"{obj.kind} {key_of(obj)}"
                 for obj in stored
                 if not is_deleting(obj)
                 and controller_of(obj) is None
-                and depends_on_object(obj, gone)
+                and depends_on_object(obj, deleted)
             ]
-            if users:
-                more = f" and {len(users) - 3:,} more" if len(users) > 3 else ""
-                names = ", ".join(users[:3]) + more
-                yield f"{gone.kind} {key_of(gone)} is deleted while in use by {names}"
+            if referrers:
+                more = f" and {len(referrers) - 3:,} more" if len(referrers) > 3 else ""
+                names = ", ".join(referrers[:3]) + more
+                yield f"{deleted.kind} {key_of(deleted)} is deleted while in use by {names}"
 
 
 def depends_on_object(obj: Any, other: Any) -> bool:
     """Return whether ``obj`` needs ``other``."""
-    name, space = other.metadata.name, other.metadata.namespace
+    name, namespace = other.metadata.name, other.metadata.namespace
     if other.kind == "Namespace":
         return obj.metadata.namespace == name and obj.kind in (*_POD_OWNER_KINDS, "Service")
     if other.kind == "CustomResourceDefinition":
@@ -141,23 +154,23 @@ def depends_on_object(obj: Any, other: Any) -> bool:
     if obj.kind in ("RoleBinding", "ClusterRoleBinding"):
         role = encode_object(obj).get("roleRef", {})
         is_named = (role.get("kind"), role.get("name")) == (other.kind, name)
-        return is_named and space in ("", obj.metadata.namespace)
+        return is_named and namespace in ("", obj.metadata.namespace)
     if obj.kind == "Ingress" and other.kind == "Secret":
         secrets = (each.get("secretName") for each in obj.spec.rest.get("tls") or ())
-        return obj.metadata.namespace == space and name in secrets
+        return obj.metadata.namespace == namespace and name in secrets
     if obj.kind == "StatefulSet" and other.kind == "StorageClass":
         claims = (each.get("spec") or {} for each in obj.spec.volume_claim_templates)
         return any(each.get("storageClassName") == name for each in claims)
     if obj.kind == "Ingress":
         return other.kind == Service.kind and any(
-            w.service == key_of(other) for w in ingress_routes(obj)
+            route.service == key_of(other) for route in ingress_routes(obj)
         )
     pod = _pod_from_template(obj) if obj.kind in _POD_OWNER_KINDS else None
     if pod is None:
         return False
     if other.kind == Service.kind:
         is_governing = (obj.metadata.namespace, getattr(obj.spec, "service_name", "")) == (
-            space,
+            namespace,
             name,
         )
         return is_governing or _references_service_host(pod, other)
@@ -173,15 +186,15 @@ def _pod_from_template(obj: Any) -> Pod:
 
 def _required_references(pod: Pod) -> Iterator[ConfigReference]:
     """Yield the objects without which the pod cannot be created or started."""
-    space, fields = pod.metadata.namespace, pod.spec.rest
+    namespace, fields = pod.metadata.namespace, pod.spec.rest
     yield from (each for each in volume_references(pod) if not each.optional)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         yield from (each for each in env_references(pod, container) if not each.optional)
     for volume in fields.get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
-            yield ConfigReference("PersistentVolumeClaim", f"{space}/{claim.get('claimName')}")
+            yield ConfigReference("PersistentVolumeClaim", f"{namespace}/{claim.get('claimName')}")
     if (account := fields.get("serviceAccountName") or "default") != "default":
-        yield ConfigReference("ServiceAccount", f"{space}/{account}")
+        yield ConfigReference("ServiceAccount", f"{namespace}/{account}")
     for name, kind in (
         ("priorityClassName", "PriorityClass"),
         ("runtimeClassName", "RuntimeClass"),
@@ -192,15 +205,18 @@ def _required_references(pod: Pod) -> Iterator[ConfigReference]:
 
 def _references_service_host(pod: Pod, service: Service) -> bool:
     """Return whether a variable or an argument of the pod has the Service as a host."""
-    name, space = re.escape(service.metadata.name), re.escape(service.metadata.namespace)
-    host = rf"(?<![\w.-]){name}\.{space}(\.svc|(?![\w.-]))"
+    name, namespace = re.escape(service.metadata.name), re.escape(service.metadata.namespace)
+    # Match NAME.NAMESPACE, alone or followed by .svc.
+    pattern = rf"(?<![\w.-]){name}\.{namespace}(\.svc|(?![\w.-]))"
+    # In the same namespace, also match the bare name in a URL, before a port number, or as the
+    # value of a setting such as HOST=.
     if pod.metadata.namespace == service.metadata.namespace:
-        host += rf"|(://|@){name}(?![\w.-])|(?<![\w./-]){name}:\d+(?![\w.-])"
-        host += rf"|(?i:host|hostname|addr|address|server)={name}(?![\w.-])"
+        pattern += rf"|(://|@){name}(?![\w.-])|(?<![\w./-]){name}:\d+(?![\w.-])"
+        pattern += rf"|(?i:host|hostname|addr|address|server)={name}(?![\w.-])"
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
-        words += [f"{e['name']}={e.get('value', '')}" for e in container.rest.get("env") or ()]
-        if re.search(host, " ".join(words)):
+        settings = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
+        settings += [f"{e['name']}={e.get('value', '')}" for e in container.rest.get("env") or ()]
+        if re.search(pattern, " ".join(settings)):
             return True
     return False
 
@@ -210,21 +226,21 @@ def upgrade_hook_dependencies_already_exist(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """A Job or pod that a user creates, and waits for, needs nothing that is only applied later."""
-    later = {f"{obj.kind} {key_of(obj)}" for obj in after.config.edits}
-    for seen in observed:
-        hook = seen.request.obj if isinstance(seen.request, Create) else None
-        if seen.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
+    applied_later = {f"{obj.kind} {key_of(obj)}" for obj in after.config.edits}
+    for exchange in observed:
+        hook = exchange.request.obj if isinstance(exchange.request, Create) else None
+        if exchange.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
             continue
-        for each in _required_references(_pod_from_template(hook)):
-            lead, found = (
+        for reference in _required_references(_pod_from_template(hook)):
+            prefix, stored = (
                 f"{hook.kind} {key_of(hook)} needs",
-                after.stored_object(each.kind, each.key),
+                after.stored_object(reference.kind, reference.key),
             )
-            if found is None and each.name in later:
-                yield f"{lead} {each.name}, which does not exist yet"
-            for key in each.entries if found is not None else ():
-                if key not in (*found.data, *(found.rest.get("binaryData") or ())):
-                    yield f"{lead} the key {key} of {each.name}, which does not exist yet"
+            if stored is None and reference.name in applied_later:
+                yield f"{prefix} {reference.name}, which does not exist yet"
+            for key in reference.entries if stored is not None else ():
+                if key not in (*stored.data, *(stored.rest.get("binaryData") or ())):
+                    yield f"{prefix} the key {key} of {reference.name}, which does not exist yet"
 
 
 @eventually(
@@ -239,17 +255,17 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
     A paused, OnDelete or partitioned rollout only needs its pods to be ready.
     """
     for owner in long_running_workloads(plane):
-        wanted, updated, ready, total = _rollout_counts(owner)
-        is_seen = owner.status.observed_generation >= owner.metadata.generation
+        desired, updated, ready, total = _rollout_counts(owner)
+        is_observed = owner.status.observed_generation >= owner.metadata.generation
         if (
-            is_seen
-            and ready >= wanted
-            and (_is_rollout_on_hold(owner) or updated >= max(wanted, total))
+            is_observed
+            and ready >= desired
+            and (_is_rollout_on_hold(owner) or updated >= max(desired, total))
         ):
             continue
         name = f"{owner.kind} {key_of(owner)}"
         yield attach_facts(f"{name} {STALLED_ROLLOUT_SUFFIX}", about=name)
-        yield f"{updated} of {wanted:,} pods are updated, and {ready} pods are ready"
+        yield f"{updated} of {desired:,} pods are updated, and {ready} pods are ready"
         pods = [
             pod
             for pod in plane.objects(Pod.kind)
@@ -257,21 +273,22 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
             and selector_matches(owner.spec.selector, pod.metadata.labels)
             and not is_terminal(pod)
         ]
-        why = refused.get(owner.metadata.uid)
-        yield from (why,) if why else explain_missing_pods(plane, pods)
+        rejection = refused.get(owner.metadata.uid)
+        yield from (rejection,) if rejection else explain_missing_pods(plane, pods)
 
 
 def _rollout_counts(owner: Any) -> tuple[int, int, int, int]:
     """Return the numbers of desired, updated, ready and existing pods."""
     status = owner.status
     if owner.kind == "DaemonSet":
-        wanted = status.desired_number_scheduled
-        return wanted, status.updated_number_scheduled, status.number_ready, wanted
+        desired = status.desired_number_scheduled
+        return desired, status.updated_number_scheduled, status.number_ready, desired
     updated = getattr(status, "updated_replicas", status.replicas)
     return owner.spec.replicas, updated, status.ready_replicas, status.replicas
 
 
 def _is_rollout_on_hold(owner: Any) -> bool:
+    """Return whether the rollout is paused, OnDelete or partitioned, and so keeps old pods."""
     strategy = getattr(owner.spec, "update_strategy", None)
     if strategy is None:
         return bool(getattr(owner.spec, "paused", False))

@@ -29,7 +29,10 @@ CRON_JOB_OBSERVATION_SECONDS = 330
 """Seconds for which a CronJob that runs every minute is observed before it is checked."""
 
 HANGING_JOB_ROUNDS = 42
-"""Bound in rounds (seven minutes): a hung run is ended after one, and later runs have started."""
+"""The rounds (seven minutes) within which a Job that hangs must be terminated.
+
+This allows one minute to end the hung run, and time for a CronJob to start later runs.
+"""
 
 
 @transition(
@@ -41,23 +44,23 @@ def apply_does_not_undo_hpa_scale_up(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Re-applying an unchanged manifest does not undo a HorizontalPodAutoscaler's scale-up."""
-    for seen in observed:
-        if seen.by != KUBECTL or seen.verb != "updated" or seen.before is None:
+    for event in observed:
+        if event.by != KUBECTL or event.verb != "updated" or event.before is None:
             continue
-        had = getattr(seen.before.spec, "replicas", None)
-        has = getattr(seen.obj.spec, "replicas", None)
-        if had is None or has is None or has >= had:
+        old = getattr(event.before.spec, "replicas", None)
+        new = getattr(event.obj.spec, "replicas", None)
+        if old is None or new is None or new >= old:
             continue
         for scaler in after.objects(HorizontalPodAutoscaler.kind):
             target = scaler.spec.scale_target_ref
-            if scaler.metadata.namespace == seen.obj.metadata.namespace and (
-                (target.kind, target.name) == (seen.kind, seen.obj.metadata.name)
+            if scaler.metadata.namespace == event.obj.metadata.namespace and (
+                (target.kind, target.name) == (event.kind, event.obj.metadata.name)
             ):
                 yield _message_about(
-                    f"{seen.kind} {seen.key}",
-                    f"loses {had - has:,} of {had:,} pods under full load",
+                    f"{event.kind} {event.key}",
+                    f"loses {old - new:,} of {old:,} pods under full load",
                 )
-                yield f"HorizontalPodAutoscaler {key_of(scaler)} had scaled it to {had:,} replicas"
+                yield f"HorizontalPodAutoscaler {key_of(scaler)} had scaled it to {old:,} replicas"
 
 
 @transition(
@@ -69,11 +72,11 @@ def drain_evicts_only_controller_managed_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Every pod that a drain evicts has a controller that recreates it."""
-    for seen in observed:
-        if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
+    for event in observed:
+        if event.kind != Pod.kind or event.by != KUBECTL or event.before is None:
             continue
-        if controller_of(seen.obj) is None and not is_terminal(seen.before):
-            yield _message_about(f"Pod {seen.key}", "is not recreated")
+        if controller_of(event.obj) is None and not is_terminal(event.before):
+            yield _message_about(f"Pod {event.key}", "is not recreated")
             yield "it has no controller"
 
 
@@ -135,6 +138,7 @@ def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
 
 
 def _is_long_running_job(plane: ControlPlane, job: Job) -> bool:
+    """Return whether the Job has outlasted two and a half periods of a one-minute schedule."""
     return plane.clock - job.metadata.creation_timestamp > 150
 
 
@@ -154,17 +158,18 @@ def pods_lost(
     stored = before.store.get(store_key(seen.kind, seen.key))
     if owner is None or owner.kind == Job.kind or stored is None:
         return losses
-    times, last = losses.get(owner.uid, (0, 0))
-    is_new = stored.create_revision > last
-    return losses.set(owner.uid, (times + 1, seen.resource_version)) if is_new else losses
+    count, last_revision = losses.get(owner.uid, (0, 0))
+    is_replacement = stored.create_revision > last_revision
+    return losses.set(owner.uid, (count + 1, seen.resource_version)) if is_replacement else losses
 
 
-def _is_involuntary_loss(seen: ApiEvent) -> bool:
+def _is_involuntary_loss(event: ApiEvent) -> bool:
     """Return whether a pod ends without a user or its own controller having deleted it."""
-    if seen.kind != Pod.kind or seen.before is None or not is_active(seen.before):
+    if event.kind != Pod.kind or event.before is None or not is_active(event.before):
         return False
-    is_intended = seen.by == KUBECTL or seen.by.endswith("set-controller")
-    return not is_intended and (seen.verb == "deleted" or not is_active(seen.obj))
+    # The suffix matches the ReplicaSet, StatefulSet and DaemonSet controllers.
+    is_intended = event.by == KUBECTL or event.by.endswith("set-controller")
+    return not is_intended and (event.verb == "deleted" or not is_active(event.obj))
 
 
 @transition(
@@ -181,21 +186,22 @@ def workload_pods_are_not_replaced_endlessly(
     losses: LossesByWorkload,
 ) -> Iterator[str]:
     """A workload's replacement pods do not fail or get evicted in an endless loop."""
-    for seen in filter(_is_involuntary_loss, observed):
-        owner, space = controller_of(seen.obj), seen.obj.metadata.namespace
+    for event in filter(_is_involuntary_loss, observed):
+        owner, namespace = controller_of(event.obj), event.obj.metadata.namespace
         if owner is None or losses.get(owner.uid, (0, 0))[0] <= MAX_CONSECUTIVE_LOSSES:
             continue
-        owner_object = after.stored_object(owner.kind, f"{space}/{owner.name}")
-        top = (owner_object and controller_of(owner_object)) or owner
-        fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is evicted"
+        owner_object = after.stored_object(owner.kind, f"{namespace}/{owner.name}")
+        workload = (owner_object and controller_of(owner_object)) or owner
+        outcome = f"fails ({event.obj.status.reason})" if is_terminal(event.obj) else "is evicted"
         yield _message_about(
-            f"{top.kind} {space}/{top.name}", "replaces its pods in an endless loop"
+            f"{workload.kind} {namespace}/{workload.name}", "replaces its pods in an endless loop"
         )
         yield (
-            f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, like the pods that it "
+            f"pod {event.key} {outcome} on node {event.obj.spec.node_name}, like the pods that it "
             "replaced"
         )
 
 
 def _message_about(name: str, predicate: str) -> str:
+    """Return the message "NAME PREDICATE", with ``name`` recorded as the affected object."""
     return attach_facts(f"{name} {predicate}", about=name)

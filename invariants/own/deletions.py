@@ -1,4 +1,8 @@
-"""Generic invariants for a controller's deletions: only objects that it owns and has read."""
+"""Generic invariants for a controller's deletions: only objects that it owns and has read.
+
+They apply to user-supplied controllers. The ghost variable ``belongings`` records the objects that
+those have created, by UID. An invariant receives it as ``made``.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +28,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 
 FOREIGN_FINALIZER = "example.org/of-somebody-else"
+"""A finalizer that stands for another controller's in a trial restart."""
 
 
 @transition("kube", source=CONTROLLER_FAQ_SOURCE, sees=(ApiEvent,), ghosts=(belongings,))
@@ -35,16 +40,16 @@ def controller_deletes_only_owned_objects(
     made: CreatedObjects,
 ) -> Iterator[str]:
     """A controller deletes only objects that it has created or owns."""
-    for seen in observed:
-        controller = controller_for_process(seen.by)
-        if controller is None or not _is_first_deletion(seen):
+    for event in observed:
+        controller = controller_for_process(event.by)
+        if controller is None or not _is_first_deletion(event):
             continue
-        kind, known = controller.reconciles, made.get(seen.uid)
-        owners = seen.before.metadata.owner_references
-        is_owned = any(owner_reference_kind(each) == kind for each in owners) or seen.kind == kind
-        if not is_owned and (known is None or known.by != controller.name):
+        kind, record = controller.reconciles, made.get(event.uid)
+        owners = event.before.metadata.owner_references
+        is_owned = any(owner_reference_kind(each) == kind for each in owners) or event.kind == kind
+        if not is_owned and (record is None or record.by != controller.name):
             yield (
-                f"{controller.name} deletes {seen.kind} {seen.key}, which it did not create and "
+                f"{controller.name} deletes {event.kind} {event.key}, which it did not create and "
                 "does not own; check an object's ownerReferences before deleting it"
             )
 
@@ -54,17 +59,21 @@ def controller_never_deletes_recreated_object(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A controller deletes the object that it read, not a newer object with the same name."""
-    for seen in observed:
-        if controller_for_process(seen.by) is None or not _is_first_deletion(seen):
+    for event in observed:
+        if controller_for_process(event.by) is None or not _is_first_deletion(event):
             continue
-        running = find_requesting_program(before, seen)
-        if running is None or not isinstance(seen.request, Delete) or seen.request.uid is not None:
+        program = find_requesting_program(before, event)
+        if (
+            program is None
+            or not isinstance(event.request, Delete)
+            or event.request.uid is not None
+        ):
             continue
-        known = _observed_uids(running, seen.kind, seen.key)
-        if known and seen.uid not in known:
+        read_uids = _observed_uids(program, event.kind, event.key)
+        if read_uids and event.uid not in read_uids:
             yield (
-                f"{seen.by} deletes {seen.kind} {seen.key} by name: it read the object with UID "
-                f"{known[0]}, but deleted the recreated one with UID {seen.uid}; use "
+                f"{event.by} deletes {event.kind} {event.key} by name: it read the object with UID "
+                f"{read_uids[0]}, but deleted the recreated one with UID {event.uid}; use "
                 "view.delete(obj), which sets a UID precondition"
             )
 
@@ -74,29 +83,31 @@ def controller_preserves_foreign_finalizers(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A controller that removes its finalizer preserves the finalizers of other controllers."""
-    for seen in observed:
-        controller, was = controller_for_process(seen.by), seen.before
-        if controller is None or was is None or not (held := was.metadata.finalizers):
+    for event in observed:
+        controller, old = controller_for_process(event.by), event.before
+        if controller is None or old is None or not (old_finalizers := old.metadata.finalizers):
             continue
-        if seen.verb == "deleted" or seen.obj.metadata.finalizers != held:
-            shared = evolve(
-                was, metadata=evolve(was.metadata, finalizers=(FOREIGN_FINALIZER, *held))
+        if event.verb == "deleted" or event.obj.metadata.finalizers != old_finalizers:
+            # Run the controller again on a copy of the state in which the object also has a foreign
+            # finalizer, and see whether that survives.
+            with_foreign = evolve(
+                old, metadata=evolve(old.metadata, finalizers=(FOREIGN_FINALIZER, *old_finalizers))
             )
-            plane = evolve(before, store=before.store.put(store_key_of(was), shared))
-            left = run_trial_restart(controller, plane).plane.stored_object(seen.kind, seen.key)
-            if left is None or FOREIGN_FINALIZER not in left.metadata.finalizers:
+            plane = evolve(before, store=before.store.put(store_key_of(old), with_foreign))
+            result = run_trial_restart(controller, plane).plane.stored_object(event.kind, event.key)
+            if result is None or FOREIGN_FINALIZER not in result.metadata.finalizers:
                 yield (
-                    f"{seen.by} would also remove another controller's finalizer (tested with "
-                    f"{FOREIGN_FINALIZER}) from {seen.kind} {seen.key}; remove only your own "
+                    f"{event.by} would also remove another controller's finalizer (tested with "
+                    f"{FOREIGN_FINALIZER}) from {event.kind} {event.key}; remove only your own "
                     "finalizer"
                 )
 
 
-def _observed_uids(running: RunningProgram, kind: str, key: str) -> tuple[str, ...]:
+def _observed_uids(program: RunningProgram, kind: str, key: str) -> tuple[str, ...]:
     """Return the UIDs that a program has seen for this key, in its cache or in API responses."""
-    views = [each for each in running.waiting.arguments if isinstance(each, View)]
+    views = [each for each in program.waiting.arguments if isinstance(each, View)]
     cached = [view.get(kind, key) for view in views if kind in view.kinds]
-    responses = [each.obj for each in running.waiting.answers if isinstance(each, Response)]
+    responses = [each.obj for each in program.waiting.answers if isinstance(each, Response)]
     return tuple(
         obj.metadata.uid
         for obj in (*cached, *responses)
@@ -104,8 +115,8 @@ def _observed_uids(running: RunningProgram, kind: str, key: str) -> tuple[str, .
     )
 
 
-def _is_first_deletion(seen: ApiEvent) -> bool:
+def _is_first_deletion(event: ApiEvent) -> bool:
     """Return whether the event is the first request to delete the object."""
-    if seen.before is None or is_deleting(seen.before):
+    if event.before is None or is_deleting(event.before):
         return False
-    return seen.verb == "deleted" or is_deleting(seen.obj)
+    return event.verb == "deleted" or is_deleting(event.obj)

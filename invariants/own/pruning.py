@@ -23,22 +23,26 @@ def controller_writes_only_fields_in_crd_schema(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
     """Every field that a controller writes to a custom resource is in the CRD's schema."""
-    for seen in observed:
-        if not isinstance(seen.request, Create | Update | UpdateStatus):
+    for call in observed:
+        if not isinstance(call.request, Create | Update | UpdateStatus):
             continue
-        obj = seen.request.obj
-        if isinstance(obj, CustomResource) and controller_for_process(seen.process):
+        obj = call.request.obj
+        if isinstance(obj, CustomResource) and controller_for_process(call.process):
             for path in _pruned_fields(after, obj):
                 yield (
-                    f"{seen.process} writes {path} of {obj.kind} {key_of(obj)}, but the API "
+                    f"{call.process} writes {path} of {obj.kind} {key_of(obj)}, but the API "
                     "server silently prunes it, because the schema has no such field; fix the "
                     "field name, or add the field to the CustomResourceDefinition"
                 )
 
 
 def _pruned_fields(plane: ControlPlane, obj: CustomResource) -> Iterator[str]:
+    """Yield the paths of the object's fields that its CRD's schema does not have."""
     for definition in plane.objects(CustomResourceDefinition.kind):
-        for names, row in kinds_from_crd(definition):
-            if names == (obj.api_version, obj.custom_kind) and row.schema is not None:
-                data = {name: part for name, part in encode_object(obj).items() if part}
-                yield from prune_and_default_object(data, row.schema)[1]
+        for version_and_kind, kind_info in kinds_from_crd(definition):
+            if (
+                version_and_kind == (obj.api_version, obj.custom_kind)
+                and kind_info.schema is not None
+            ):
+                data = {name: value for name, value in encode_object(obj).items() if value}
+                yield from prune_and_default_object(data, kind_info.schema)[1]

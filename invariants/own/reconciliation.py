@@ -1,12 +1,21 @@
 """Generic controller invariants: convergence, idempotence, level triggering and cleanup.
 
-Sources: Kubernetes documentation (Controllers), API conventions, controller-runtime's FAQ. A
-controller is level-triggered: its output depends on the current state, not on past events. A
-converged state is therefore compared with trials that start from it. The controller restarts with
-everything in place, after everything that it created has been removed, or with its status cleared.
-A status may record facts that can no longer be observed, so only a few of its fields are compared.
+A controller is level-triggered: its output depends on the current state, not on past events. A
+converged state is therefore compared with *trials*, which restart the controller on a copy of it:
+with everything in place, after everything that it created has been removed, or with its status
+cleared.
 
+A status may record facts that can no longer be observed, so only a few of its fields are compared.
 A controller may do nothing while it is paused, or while an object that it references is gone.
+
+The invariants receive these ghost variables from ``tracking.py``:
+
+- ``made`` (``belongings``): the objects that the controllers have created, by UID.
+- ``stir``: each controller's writes and failures since the clock last advanced.
+- ``rows`` (``changes_in_a_row``): each controller's consecutive writes to one object.
+- ``put_on`` (``finalizers``): the controller that added each finalizer.
+
+Sources: Kubernetes documentation (Controllers), API conventions, controller-runtime's FAQ.
 """
 
 from __future__ import annotations
@@ -68,6 +77,7 @@ CLOCK_SHIFT_SECONDS = 40_000_001
 """Clock shift in seconds. A field that differs after it is time-dependent and is not compared."""
 
 ADMISSION_POD_FIELDS = ("priority", "preemptionPolicy")
+"""Fields of a pod's spec that admission fills in, and that are not compared."""
 
 
 def _running_controllers(plane: ControlPlane) -> Iterator[Controller]:
@@ -87,22 +97,24 @@ def controller_eventually_stops_writing(
     """Without external changes, a controller eventually stops writing and retrying."""
     for controller in _running_controllers(plane):
         name = controller.name
-        busy = stir.get(name)
-        if busy is None or busy.at != plane.clock:
+        activity = stir.get(name)
+        if activity is None or activity.at != plane.clock:
             continue
-        if busy.changes and not is_periodic(name):
+        if activity.changes and not is_periodic(name):
             yield (
                 f"{name} keeps writing, although nothing else changes: "
-                f"{_format_with_counts(busy.changes)}"
+                f"{_format_with_counts(activity.changes)}"
             )
-        elif busy.failed and plane.processes[name].queue:
-            yield f"{name} keeps failing and retrying: {_format_with_counts(busy.failed)}"
+        elif activity.failed and plane.processes[name].queue:
+            yield f"{name} keeps failing and retrying: {_format_with_counts(activity.failed)}"
 
 
-def _format_with_counts(words: Iterable[str]) -> str:
+def _format_with_counts(messages: Iterable[str]) -> str:
     """Join the distinct messages, each with its number of occurrences."""
-    times = Counter(words)
-    return "; ".join(f"{message} ({n} times)" if n > 1 else message for message, n in times.items())
+    counts = Counter(messages)
+    return "; ".join(
+        f"{message} ({n} times)" if n > 1 else message for message, n in counts.items()
+    )
 
 
 @transition("kube", source=CONTROLLER_FAQ_SOURCE, sees=(ApiEvent,), ghosts=(changes_in_a_row,))
@@ -114,10 +126,10 @@ def controller_does_not_loop_on_own_writes(
     rows: FrozenMap[ProcessName, WriteStreak],
 ) -> Iterator[str]:
     """A controller does not respond to its own writes with further writes in an endless loop."""
-    for name, again in rows.items():
-        if again.times >= MAX_CONSECUTIVE_WRITES and any(seen.by == name for seen in observed):
+    for name, streak in rows.items():
+        if streak.times >= MAX_CONSECUTIVE_WRITES and any(event.by == name for event in observed):
             yield (
-                f"{name} is in a reconcile loop: it changed {again.obj} {again.times} times in a "
+                f"{name} is in a reconcile loop: it changed {streak.obj} {streak.times} times in a "
                 "row, although nothing else that it watches changed; write only when the desired "
                 "state differs from the current state, or set periodic=True if it is meant to "
                 "write on a timer"
@@ -151,21 +163,21 @@ def controller_reconcile_is_idempotent(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]
 ) -> Iterator[str]:
     """Reconciliation is idempotent: reconciling the same state again makes no changes."""
-    for seen in observed:
-        controller = controller_for_process(seen.process)
-        if controller is None or after.processes[seen.process].queue:
+    for reconcile in observed:
+        controller = controller_for_process(reconcile.process)
+        if controller is None or after.processes[reconcile.process].queue:
             continue
         trial = _cached_trial_restart(controller, after)
         second = run_trial_restart(controller, trial.plane, turns=1)
-        again = second.changes
-        if again and trial.changes and trial.plane.processes[controller.name].later:
+        repeated = second.changes
+        if repeated and trial.changes and trial.plane.processes[controller.name].later:
             # It asked for a requeue, so the second reconcile may be the next phase of its work.
-            again = run_trial_restart(controller, second.plane, turns=1).changes
-        if again:
+            repeated = run_trial_restart(controller, second.plane, turns=1).changes
+        if repeated:
             yield (
                 f"{controller.name} is not idempotent; every reconcile of the same state makes "
-                f"changes: {_format_changes(again)}; "
-                f"{_idempotence_advice(controller, after, again)}"
+                f"changes: {_format_changes(repeated)}; "
+                f"{_idempotence_advice(controller, after, repeated)}"
             )
 
 
@@ -198,8 +210,8 @@ def _first_changed_field(change: ApiEvent) -> str:
     """Format the first field outside the metadata that an update changed."""
     if change.verb != "updated":
         return ""
-    was, now = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
-    return next((f" ({clause})" for clause in describe_differences(was, now)), "")
+    old, new = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
+    return next((f" ({clause})" for clause in describe_differences(old, new)), "")
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
@@ -211,26 +223,34 @@ def controller_keeps_children_up_to_date(
     """
     for controller in _running_controllers(plane):
         fresh = _trial_from_scratch(controller, plane, made).plane
-        for each, now in _existing_objects(controller, plane, made):
-            wanted = fresh.stored_object(each.kind, each.key)
-            if each.is_changed or wanted is None or is_deleting(now) or each.kind in RETAINED_KINDS:
+        for record, current in _existing_objects(controller, plane, made):
+            expected = fresh.stored_object(record.kind, record.key)
+            if (
+                record.is_changed
+                or expected is None
+                or is_deleting(current)
+                or record.kind in RETAINED_KINDS
+            ):
                 continue
-            if _comparable_content(wanted) == _comparable_content(now):
+            if _comparable_content(expected) == _comparable_content(current):
                 continue
             # The object may depend on the current state of the others, such as pod addresses.
-            wanted = _recreate_object(controller, plane, now) or wanted
-            later = (
+            expected = _recreate_object(controller, plane, current) or expected
+            # Recreate it at a later time too, to mask the fields that depend on the clock.
+            expected_later = (
                 _recreate_object(
-                    controller, evolve(plane, clock=plane.clock + CLOCK_SHIFT_SECONDS), now
+                    controller, evolve(plane, clock=plane.clock + CLOCK_SHIFT_SECONDS), current
                 )
-                or wanted
+                or expected
             )
             for difference in describe_differences(
-                mask_differences(_comparable_content(wanted), _comparable_content(later)),
-                _comparable_content(now),
+                mask_differences(
+                    _comparable_content(expected), _comparable_content(expected_later)
+                ),
+                _comparable_content(current),
             ):
                 yield (
-                    f"{each.kind} {each.key} is out of date; it differs from what "
+                    f"{record.kind} {record.key} is out of date; it differs from what "
                     f"{controller.name} would create now: {difference}"
                 )
 
@@ -240,18 +260,18 @@ def controller_completes_interrupted_reconcile(
     plane: ControlPlane, made: CreatedObjects
 ) -> Iterator[str]:
     """No object stays missing because the controller was stopped between two writes."""
-    ever = {(each.kind, each.key) for each in made.values()}
+    ever_created = {(each.kind, each.key) for each in made.values()}
     for controller in _running_controllers(plane):
         if _cached_trial_restart(controller, plane).changes:
             continue  # still working, or has missed an event
-        for seen in _trial_from_scratch(controller, plane, made).changes:
-            if seen.verb != "created" or seen.obj.metadata.generate_name or seen.kind == "Job":
+        for event in _trial_from_scratch(controller, plane, made).changes:
+            if event.verb != "created" or event.obj.metadata.generate_name or event.kind == "Job":
                 continue
-            if (seen.kind, seen.key) not in ever and plane.stored_object(
-                seen.kind, seen.key
+            if (event.kind, event.key) not in ever_created and plane.stored_object(
+                event.kind, event.key
             ) is None:
                 yield (
-                    f"{seen.kind} {seen.key} is missing: {controller.name} creates it only when "
+                    f"{event.kind} {event.key} is missing: {controller.name} creates it only when "
                     "none of its other objects exist yet; check for each object separately"
                 )
 
@@ -273,32 +293,37 @@ def _recreate_object(controller: Controller, plane: ControlPlane, obj: KubeObjec
 
 
 def _existing_objects(
-    controller: Controller, plane: ControlPlane, made: CreatedObjects
+    controller: Controller, plane: ControlPlane, created: CreatedObjects
 ) -> Iterator[tuple[CreatedObject, Any]]:
     """Yield (record, current object) for each of the controller's objects that still exists."""
-    for uid, each in made.items():
-        obj = plane.stored_object(each.kind, each.key) if each.by == controller.name else None
+    for uid, record in created.items():
+        obj = plane.stored_object(record.kind, record.key) if record.by == controller.name else None
         if obj is not None and obj.metadata.uid == uid:
-            yield each, obj
+            yield record, obj
 
 
 @memoize_last_call
 def _trial_from_scratch(
-    controller: Controller, plane: ControlPlane, made: CreatedObjects
+    controller: Controller, plane: ControlPlane, created: CreatedObjects
 ) -> TrialResult:
     """Run a trial restart after removing everything that the controller has created."""
-    mine = [obj for _, obj in _existing_objects(controller, plane, made)]
-    gone, keys = {obj.metadata.uid for obj in mine}, {*map(store_key_of, mine)}
+    own_objects = [obj for _, obj in _existing_objects(controller, plane, created)]
+    removed_uids, keys = (
+        {obj.metadata.uid for obj in own_objects},
+        {*map(store_key_of, own_objects)},
+    )
     objects = [kv.value for kv in plane.store.keys.values()]
-    found = True
-    while found:  # remove their dependents too
-        found = False
+    found_more = True
+    while found_more:  # remove their dependents too
+        found_more = False
         for obj in objects:
             uid = obj.metadata.uid
-            if uid not in gone and any(o.uid in gone for o in obj.metadata.owner_references):
-                gone.add(uid)
+            if uid not in removed_uids and any(
+                o.uid in removed_uids for o in obj.metadata.owner_references
+            ):
+                removed_uids.add(uid)
                 keys.add(store_key_of(obj))
-                found = True
+                found_more = True
     return run_trial_restart(controller, plane, tuple(sorted(keys)))
 
 
@@ -314,20 +339,21 @@ def controller_children_are_deleted_with_parent(
     """
     for controller in _running_controllers(plane):
         kind = controller.reconciles
-        for each, obj in _existing_objects(controller, plane, made):
-            if not (kind and each.parent) or plane.stored_object(kind, each.parent) is not None:
+        for record, obj in _existing_objects(controller, plane, made):
+            if not (kind and record.parent) or plane.stored_object(kind, record.parent) is not None:
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
                 continue  # the garbage collector deletes objects with owners
             if (
                 _trial_from_scratch(controller, plane, made).plane.stored_object(
-                    each.kind, each.key
+                    record.kind, record.key
                 )
                 is None
             ):
                 yield (
-                    f"{each.kind} {each.key} has leaked: {controller.name} created it for {kind} "
-                    f"{each.parent}, which has been deleted; give it "
+                    f"{record.kind} {record.key} has leaked: "
+                    f"{controller.name} created it for {kind} "
+                    f"{record.parent}, which has been deleted; give it "
                     "owner_references=(owner_of(...),), or use a finalizer to delete it before "
                     "its owner is removed"
                 )
@@ -339,21 +365,25 @@ def controller_deletes_obsolete_children(
 ) -> Iterator[str]:
     """A controller deletes objects that only an earlier version of the spec required."""
     for controller in _running_controllers(plane):
-        for each, obj in _existing_objects(controller, plane, made):
+        for record, obj in _existing_objects(controller, plane, made):
             parent = (
-                plane.stored_object(controller.reconciles, each.parent) if each.made_for else None
+                plane.stored_object(controller.reconciles, record.parent)
+                if record.made_for
+                else None
             )
-            if parent is None or parent.spec == each.made_for or each.kind in RETAINED_KINDS:
+            if parent is None or parent.spec == record.made_for or record.kind in RETAINED_KINDS:
                 continue
             if is_paused(parent) or references_deleted_object(plane, parent.spec):
                 continue
             if is_deleting(obj) or _recreate_object(controller, plane, obj) is not None:
                 continue
-            store = plane.store.put(store_key_of(parent), evolve(parent, spec=each.made_for))
+            # The current spec does not recreate the object. It is obsolete if the earlier spec
+            # does.
+            store = plane.store.put(store_key_of(parent), evolve(parent, spec=record.made_for))
             if _recreate_object(controller, evolve(plane, store=store), obj) is not None:
                 yield (
-                    f"{each.kind} {each.key} was created for an earlier spec of {parent.kind} "
-                    f"{each.parent} and is no longer needed, but {controller.name} does not "
+                    f"{record.kind} {record.key} was created for an earlier spec of {parent.kind} "
+                    f"{record.parent} and is no longer needed, but {controller.name} does not "
                     "delete it"
                 )
 
@@ -385,10 +415,10 @@ def controller_generate_name_creates_no_duplicates(
     The expected number is what it would create from the current state.
     """
     for controller in _running_controllers(plane):
-        found = _group_generated_names(
+        actual = _group_generated_names(
             controller, plane, (each.key for each, _ in _existing_objects(controller, plane, made))
         )
-        if all(len(keys) < 2 for keys in found.values()):
+        if all(len(keys) < 2 for keys in actual.values()):
             continue
         fresh = _trial_from_scratch(controller, plane, made).plane
         existing_uids = {kv.value.metadata.uid for kv in plane.store.keys.values()}
@@ -397,9 +427,9 @@ def controller_generate_name_creates_no_duplicates(
             for kv in fresh.store.keys.values()
             if kv.value.metadata.uid not in existing_uids
         )
-        wanted = _group_generated_names(controller, fresh, new)
-        for group, keys in found.items():
-            needed = len(wanted.get(group, ()))
+        expected = _group_generated_names(controller, fresh, new)
+        for group, keys in actual.items():
+            needed = len(expected.get(group, ()))
             if 0 < needed < len(keys):
                 yield (
                     f"{controller.name} created {len(keys)} {group[0]} objects "
@@ -417,14 +447,14 @@ def _group_generated_names(
     controller: Controller, plane: ControlPlane, keys: Iterable[str]
 ) -> dict[GeneratedNameKey, list[str]]:
     """Group the given keys of objects with generated names by :data:`GeneratedNameKey`."""
-    wanted, found = set(keys), dict[GeneratedNameKey, list[str]]()
+    key_set, groups = set(keys), dict[GeneratedNameKey, list[str]]()
     for kv in plane.store.keys.values():
         obj, meta = kv.value, kv.value.metadata
-        if obj.kind in controller.kinds and meta.generate_name and key_of(obj) in wanted:
+        if obj.kind in controller.kinds and meta.generate_name and key_of(obj) in key_set:
             owner = meta.owner_references[0].uid if meta.owner_references else ""
             group = (obj.kind, meta.namespace, meta.generate_name, owner)
-            found.setdefault(group, []).append(key_of(obj))
-    return found
+            groups.setdefault(group, []).append(key_of(obj))
+    return groups
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
@@ -435,20 +465,21 @@ def controller_recreates_deleted_children(
     says.
     """
     for name, controller in registered_controllers().items():
-        runs = controller.reconciles and name in plane.processes
-        for obj in plane.stored_objects(controller.reconciles) if runs else ():
+        is_running = controller.reconciles and name in plane.processes
+        for obj in plane.stored_objects(controller.reconciles) if is_running else ():
             if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
                 continue
+            # Clear the status, and see what the controller then does.
             key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
             trial = run_trial_restart(controller, evolve(plane, store=store))
-            last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
-            for at, each in last.items():
+            children = {(each.kind, each.key): each for each in made.values() if each.parent == key}
+            for child_id, each in children.items():
                 is_missing = (
                     each.is_lost
                     and each.kind not in RUN_ONCE_KINDS
-                    and not plane.stored_object(*at)
+                    and not plane.stored_object(*child_id)
                 )
-                if is_missing and trial.plane.stored_object(*at):
+                if is_missing and trial.plane.stored_object(*child_id):
                     yield (
                         f"{each.kind} {each.key} was deleted, but {name} does not recreate it, "
                         f"because the status of {obj.kind} {key} says that the work is done"

@@ -85,6 +85,7 @@ class CreatedObject:
 
 
 CreatedObjects = FrozenMap[Uid, CreatedObject]
+"""The value of the ghost variable ``belongings``: each created object, by UID."""
 
 
 def _no_created_objects(plane: ControlPlane) -> CreatedObjects:
@@ -100,9 +101,9 @@ def belongings(
     if seen.verb == "created":
         if controller is None:
             return made
-        running = find_requesting_program(before, seen)
-        parent = "" if running is None else str(running.key)
-        arguments = running.waiting.arguments if running and controller.reconciles else ()
+        program = find_requesting_program(before, seen)
+        parent = "" if program is None else str(program.key)
+        arguments = program.waiting.arguments if program and controller.reconciles else ()
         cached_parents = (
             each.get(controller.reconciles, parent) for each in arguments if isinstance(each, View)
         )
@@ -110,17 +111,18 @@ def belongings(
         return made.set(
             seen.uid, CreatedObject(controller.name, seen.kind, seen.key, parent, made_for=spec)
         )
-    known = made.get(seen.uid)
-    if known is None or known.is_changed or (controller and controller.name == known.by):
+    record = made.get(seen.uid)
+    if record is None or record.is_changed or (controller and controller.name == record.by):
         return made
     if seen.by == KUBECTL and (seen.verb == "deleted" or is_deleting(seen.obj)):
-        return made.set(seen.uid, evolve(known, is_lost=True))
+        return made.set(seen.uid, evolve(record, is_lost=True))
     if seen.verb == "deleted" or desired_state_of(seen.before) == desired_state_of(seen.obj):
         return made
-    return made.set(seen.uid, evolve(known, is_changed=True))
+    return made.set(seen.uid, evolve(record, is_changed=True))
 
 
 FinalizerOwners = FrozenMap[str, ProcessName]
+"""The controller that added each finalizer, by the finalizer's name."""
 
 
 @ghost("kube", start=lambda plane: FinalizerOwners(), sees=(ApiEvent,))
@@ -131,8 +133,8 @@ def finalizers(
     controller = controller_for_process(seen.by)
     if controller is None or seen.before is None:
         return put_on
-    new = {*seen.obj.metadata.finalizers} - {*seen.before.metadata.finalizers}
-    return put_on.update(dict.fromkeys(new, controller.name)) if new else put_on
+    added = {*seen.obj.metadata.finalizers} - {*seen.before.metadata.finalizers}
+    return put_on.update(dict.fromkeys(added, controller.name)) if added else put_on
 
 
 def desired_state_of(obj: Any) -> tuple[Any, ...]:
@@ -177,22 +179,24 @@ def stir(
     after: ControlPlane,
 ) -> ActivityByController:
     """Each user-supplied controller's activity since the clock last advanced."""
-    by = seen.by if isinstance(seen, ApiEvent) else seen.process
-    controller = controller_for_process(by)
+    process = seen.by if isinstance(seen, ApiEvent) else seen.process
+    controller = controller_for_process(process)
     if controller is None:
         return stir
-    busy = stir.get(controller.name)
-    if busy is None or busy.at != after.clock:
-        busy = RecentActivity(after.clock)
+    activity = stir.get(controller.name)
+    if activity is None or activity.at != after.clock:
+        activity = RecentActivity(after.clock)
     if isinstance(seen, ApiEvent):
-        busy = evolve(
-            busy,
-            changes=(*busy.changes, f"{seen.kind} {seen.key} {seen.verb}")[-MAX_RECENT_ACTIONS:],
+        activity = evolve(
+            activity,
+            changes=(*activity.changes, f"{seen.kind} {seen.key} {seen.verb}")[
+                -MAX_RECENT_ACTIONS:
+            ],
         )
     elif seen.requeue_after is not None and seen.requeue_after <= 0:
-        why = f"{seen.key}: {seen.note}" if seen.note else str(seen.key)
-        busy = evolve(busy, failed=(*busy.failed, why)[-MAX_RECENT_ACTIONS:])
-    return stir.set(controller.name, busy)
+        failure = f"{seen.key}: {seen.note}" if seen.note else str(seen.key)
+        activity = evolve(activity, failed=(*activity.failed, failure)[-MAX_RECENT_ACTIONS:])
+    return stir.set(controller.name, activity)
 
 
 MAX_RECENT_ACTIONS = 4
@@ -229,10 +233,15 @@ def changes_in_a_row(
     for name, controller in _registered.items():
         if component_name_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"
-            last = rows.get(name)
+            streak = rows.get(name)
+            # An earlier write than this is taken for a timer's, and starts a new streak.
             since = after.clock - (0 if is_periodic(name) else TIMER_INTERVAL_SECONDS)
-            times = last.times if last is not None and last.obj == obj and last.at >= since else 0
-            rows = rows.set(name, WriteStreak(obj, times + 1, after.clock))
+            count = (
+                streak.times
+                if streak is not None and streak.obj == obj and streak.at >= since
+                else 0
+            )
+            rows = rows.set(name, WriteStreak(obj, count + 1, after.clock))
         elif seen.kind in controller.kinds and name in rows:
             rows = rows.discard(name)
     return rows

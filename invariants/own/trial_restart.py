@@ -28,8 +28,10 @@ MAX_QUEUE_PASSES = 8
 
 @frozen
 class TrialResult:
-    """The result of a trial: the final state ``plane`` and the ``changes`` that the controller
-    made.
+    """The result of a trial restart.
+
+    - ``plane``: the final state.
+    - ``changes``: the writes that the controller made, in order.
     """
 
     plane: ControlPlane
@@ -55,6 +57,7 @@ def run_trial_restart(
     name, store = controller.name, plane.store
     for key in without:
         store = store.delete(key)
+    # Start from healthy API servers, with no request in flight and no network fault.
     servers = {each: start_api_server(ApiServer(each), store) for each in plane.servers}
     plane = evolve(
         plane,
@@ -68,12 +71,13 @@ def run_trial_restart(
     plane = crash_process(plane, controller)
     plane = with_process(plane, evolve(plane.processes[name], candidacy=None))
     plane = start_process(plane, controller)
-    model, work, changes = _single_controller_model(IdentityKey(controller)), CatchUp(name), []
+    model, catch_up, changes = _single_controller_model(IdentityKey(controller)), CatchUp(name), []
     try:
         for _ in range(turns):
-            if model.why_not(plane, work) is not None:
+            # The action is no longer enabled: the controller has nothing left to do.
+            if model.why_not(plane, catch_up) is not None:
                 break
-            for _, transition in model.transitions(plane, work):
+            for _, transition in model.transitions(plane, catch_up):
                 plane = transition.state
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:

@@ -68,9 +68,9 @@ def first_write_of_sync(
             step = request_handling.advance_request_handler(
                 evolve(step.state, etcd=None), controller, unsent[0]
             )
-            for seen in step.observed:
-                if isinstance(seen, ApiEvent):
-                    return seen
+            for observation in step.observed:
+                if isinstance(observation, ApiEvent):
+                    return observation
     except ProgramError:
         pass  # reported with its source line when it occurs in a real run
     return None

@@ -26,7 +26,10 @@ REFINED_COMPONENTS = {
     "evictions": "kube",
     "compare_and_swap": "kube",
 }
-"""The proofs that are tied to the model, each with the component that refines it."""
+"""For each proof that is checked against the executable model, the model's component.
+
+That component *refines* the proof: it takes only steps that the abstract system allows.
+"""
 
 
 class ProvedPart(NamedTuple):
@@ -40,11 +43,11 @@ class ProvedPart(NamedTuple):
     limits: str
 
     def mark(self) -> str:
-        """Return the short form, for a list."""
+        """Return a short bracketed note on the proof, for a list of invariants."""
         return f"[proved for the abstract {self.proof}: {self.limits}]"
 
     def describe(self) -> str:
-        """Return the full form."""
+        """Return a sentence with the claim, its limits and the command that proves it."""
         return (
             f"{self.claim}, in the abstract system `{self.proof}` ({self.limits}); "
             f"`wavetank prove {self.proof}` prints all assumptions"

@@ -3,7 +3,11 @@
 The system is one object. A client reads any version, however stale, changes it and writes it back.
 A write is identified by the version that it creates, and the content of a version is the set of
 writes that it includes. There can be any number of clients: a client's whole state is the version
-that it has read. The obligations are in EPR.
+that it has read.
+
+The proof obligations are in EPR (effectively propositional logic), which z3 can decide. ``s`` is
+the abstract state. ``bug`` names a precondition without which the proof must fail, and the
+catalogue's bug that omits it (A10: an operator updates without a resourceVersion).
 """
 
 from __future__ import annotations

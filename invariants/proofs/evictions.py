@@ -10,6 +10,10 @@ controller last counted as healthy: evictions leave at least ``desiredHealthy`` 
 The logic has no cardinality, so ``tallied_count`` and ``untouched_count`` stand for the sizes of
 their sets: each changes exactly when a pod enters or leaves. That the controller's own ``tally``
 equals the first is proved. Quantifiers range over pods only; the arithmetic is linear and ground.
+
+``s`` is the abstract state and ``p`` a pod. F1 is the catalogue's bug in which the controller
+overwrites an eviction after a conflict. F2 is the anomaly in which an entry of ``disruptedPods``
+expires before a slow eviction completes.
 """
 
 from __future__ import annotations
@@ -66,9 +70,9 @@ evictions.variable("untouched_count", INT)
 
 @evictions.initially(Pod)
 def the_budget_is_new(s: State, p: Expr) -> Expr:
-    is_blank = (s.allowed == 0) & (s.untouched_count == 0) & (s.read_version < s.version)
+    has_empty_status = (s.allowed == 0) & (s.untouched_count == 0) & (s.read_version < s.version)
     is_uncounted = (s.tally == 0) & (s.tallied_count == 0) & ~s.tallied(p)
-    return is_blank & is_uncounted & ~s.granted(p) & ~s.untouched(p)
+    return has_empty_status & is_uncounted & ~s.granted(p) & ~s.untouched(p)
 
 
 @evictions.action(Pod, INT)
@@ -165,9 +169,9 @@ def evictions_are_not_forgotten(s: State, p: Expr) -> Expr:
 
 @evictions.invariant(Pod)
 def a_current_sync_knows_every_eviction(s: State, p: Expr) -> Expr:
-    knows = ~s.tallied(p) & (s.still_disrupted(p) | s.seen_deleted(p))
+    is_excluded = ~s.tallied(p) & (s.still_disrupted(p) | s.seen_deleted(p))
     is_current = s.read_version == s.version
-    return (s.read_version <= s.version) & implies(is_current & s.granted(p), knows)
+    return (s.read_version <= s.version) & implies(is_current & s.granted(p), is_excluded)
 
 
 evictions.bug(

@@ -3,12 +3,16 @@
 In etcd a configuration takes effect when it is applied, so only committed configurations matter.
 They form one sequence, the sort ``Config``. Quorums of neighbours in it intersect; those two or
 more apart need not. What keeps two such candidates from winning the same term is that a member that
-stores a change also knows that the previous one is committed. The torn write of anomaly W5 stores
-the change without that knowledge, and refutes the proof.
+stores a change also knows that the previous one is committed. A torn write can store the change
+without that knowledge (anomaly W5, a defect of real etcd), and refutes the proof.
 
 Changes that are never committed, and acknowledgements that commit nothing, are not represented.
 This proof takes the log as given, and no refinement check ties it to the model. The obligations are
-in stratified EPR: Config and Term, then Quorum, then Node.
+in stratified EPR, a decidable fragment of first-order logic: Config and Term, then Quorum, then
+Node.
+
+Notation: ``s`` is the state, ``n`` a member, ``c`` and ``d`` candidates, ``t`` and ``u`` terms,
+``q`` and ``r`` quorums, ``k`` and ``j`` configurations, and ``k1`` the successor of ``k``.
 """
 
 from __future__ import annotations

@@ -30,8 +30,10 @@ VENN_REGIONS = {
     for names in product(*((name, "") for name in SERVER_SET_NAMES))
     if any(names)
 }
-"""The sets that contain each region: ``in_old_a`` counts the servers in exactly ``old`` and
-``a``.
+"""The sets that contain each region of the Venn diagram, by the region's name.
+
+For example, ``in_old_a`` counts the servers in exactly ``old`` and ``a``. The region outside all
+four sets is omitted.
 """
 
 for region in VENN_REGIONS:
@@ -40,10 +42,12 @@ quorums.variable("both_decided", BOOL)
 
 
 def count_servers(s: State, contains: Callable[[set[str]], bool]) -> Expr:
+    """Return the total size of the regions whose set names satisfy ``contains``."""
     return sum(getattr(s, region) for region, sets in VENN_REGIONS.items() if contains(sets))
 
 
 def is_majority(s: State, supporters: str, voters: str) -> Expr:
+    """Return the formula that more than half of ``voters`` are in the set ``supporters``."""
     return 2 * count_servers(s, lambda sets: {supporters, voters} <= sets) > count_servers(
         s, lambda x: voters in x
     )

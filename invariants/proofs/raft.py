@@ -1,4 +1,4 @@
-"""Raft's safety properties (paper, figure 3), for any number of members, terms and entries.
+"""Raft's safety properties (paper, figure 3), for any cluster size and log length.
 
 The state of a member is what is on its disk. A member acts when a write becomes durable, because
 only then do its votes, vote requests and acknowledgements leave. A leader is the exception: it
@@ -11,7 +11,12 @@ for all the AppendEntries requests of its term.
 
 Every log starts with a sentinel at index 0 and term 0, and ``leader_log(w, 0, 0)`` says that term
 ``w`` has a leader. Terms and logs are relations, not functions, which keeps every obligation in
-stratified EPR (Padon et al., "Paxos Made EPR"): Term and Index, then Quorum, Node, Value.
+stratified EPR, a decidable logic (Padon et al., "Paxos Made EPR"): Term and Index, then Quorum,
+Node, Value.
+
+Notation: ``s`` is the state, ``n`` and ``m`` members, ``c`` and ``d`` candidates, ``q`` and ``r``
+quorums, ``t`` and ``u`` terms, ``w`` the term of a leader, ``i`` and ``j`` indexes, ``p`` the
+previous index, ``k`` a commit index and ``v`` a value.
 """
 
 from __future__ import annotations
@@ -77,7 +82,7 @@ def has_leader(s: State, w: Expr) -> Expr:
 
 
 def is_next_index(p: Expr, i: Expr) -> Expr:
-    """i = p + 1."""
+    """Return the formula ``i == p + 1``, stated without arithmetic."""
     return (p < i) & forall([Index], lambda j: (j <= p) | (i <= j))
 
 
@@ -86,7 +91,7 @@ def log_ends_with(s: State, n: Expr, i: Expr, t: Expr) -> Expr:
 
 
 def has_left_term(s: State, n: Expr, t: Expr) -> Expr:
-    """The member's term is above t."""
+    """Return the formula that member ``n`` is in a term above ``t``."""
     return s.reached(n, t) & ~s.term(n, t)
 
 
@@ -382,8 +387,8 @@ def members_keep_what_they_acked(s: State, i: Expr, t: Expr) -> Expr:
 @raft.invariant(Index, Term)
 def candidates_have_what_their_voters_acked(s: State, i: Expr, t: Expr) -> Expr:
     def has_it(n: Expr, c: Expr, u: Expr) -> Expr:
-        backs = s.acked(n, t, i, t) & (t < u) & s.voted(n, u, c)
-        return implies(backs & s.candidate(c) & s.term(c, u), s.log(c, i, t))
+        acked_then_voted = s.acked(n, t, i, t) & (t < u) & s.voted(n, u, c)
+        return implies(acked_then_voted & s.candidate(c) & s.term(c, u), s.log(c, i, t))
 
     return forall([Node, Node, Term], has_it) | is_never_committable(s, i, t)
 

@@ -4,6 +4,9 @@ The system starts when faults have stopped and the controller's cache has caught
 of pods. The cache then lags again behind the controller's own requests. Expectations
 (``controller_utils.go``) keep the controller from acting on that stale count. All obligations are
 linear integer arithmetic.
+
+``s`` is the abstract state. B1 is the catalogue's bug in which the controller ignores its
+expectations. B2 is the anomaly in which real expectations expire after five minutes.
 """
 
 from __future__ import annotations
@@ -129,7 +132,10 @@ def requests_do_not_overshoot(s: State) -> Expr:
 
 
 def remaining_steps(s: State) -> Expr:
-    """Each pod of the difference takes a sync, a request and an event."""
+    """Return the rank of the progress proof: the number of steps until convergence.
+
+    Each missing or surplus pod takes three: a sync, a request and an event.
+    """
     not_requested = absolute_difference(s.pods, s.desired) - pending_requests(s)
     return 3 * not_requested + 2 * pending_requests(s) + unobserved_events(s)
 

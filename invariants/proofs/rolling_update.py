@@ -55,26 +55,27 @@ def statuses_are_within_specs(s: State) -> Expr:
 
 
 def new_replica_set_size(s: State) -> Expr:
-    """``NewRSNewReplicas``."""
-    room = s.replicas + s.max_surge - (s.new + s.old)
-    return minimum(s.replicas, s.new + maximum(0, room))
+    """Return the size to which the new ReplicaSet may be scaled (``NewRSNewReplicas``)."""
+    headroom = s.replicas + s.max_surge - (s.new + s.old)
+    return minimum(s.replicas, s.new + maximum(0, headroom))
 
 
 def resize_replica_sets(s: State, new: Expr, old: Expr) -> None:
     """Set the sizes, and state the bounds that every step of the controller must keep."""
     total, available = s.new + s.old, s.new_available + s.old_available
-    usable = s.new_available + s.old
-    most, least = s.replicas + s.max_surge, s.replicas - s.max_unavailable
+    old_or_available = s.new_available + s.old
+    max_total, min_available = s.replicas + s.max_surge, s.replicas - s.max_unavailable
     s.new, s.old = new, old
     s.new_available = minimum(s.new_available, new)
     s.old_available = minimum(s.old_available, old)
-    s.ensure("maxSurge is kept", s.new + s.old <= maximum(total, most))
+    s.ensure("maxSurge is kept", s.new + s.old <= maximum(total, max_total))
     s.ensure(
-        "maxUnavailable is kept", s.new_available + s.old_available >= minimum(available, least)
+        "maxUnavailable is kept",
+        s.new_available + s.old_available >= minimum(available, min_available),
     )
     s.ensure(
         "no old pod gives way to an unavailable new one",
-        s.new_available + s.old >= minimum(usable, least),
+        s.new_available + s.old >= minimum(old_or_available, min_available),
     )
 
 
@@ -87,9 +88,9 @@ def scale_new(s: State) -> None:
 @rollout.action(INT, INT)
 def scale_old(s: State, unhealthy: Expr, healthy: Expr) -> None:
     """``cleanupUnhealthyReplicas``, then ``scaleDownOldReplicaSetsForRollingUpdate``."""
-    least = s.replicas - s.max_unavailable
-    budget = s.new + s.old - least - (s.new - s.new_available)
-    spare = s.new_available + s.old_available - least
+    min_available = s.replicas - s.max_unavailable
+    budget = s.new + s.old - min_available - (s.new - s.new_available)
+    spare = s.new_available + s.old_available - min_available
     unavailable = s.old - s.old_available
     s.require("the new ReplicaSet cannot be scaled", new_replica_set_size(s) == s.new)
     s.require("some pod is removed", unhealthy + healthy > 0)

@@ -41,9 +41,9 @@ class CommittedLog:
 
 
 def _find_conflicting_entries(
-    entries: FrozenMap[Index, Entry], fresh: tuple[Entry, ...], prefix: str, verb: str
+    entries: FrozenMap[Index, Entry], new_entries: tuple[Entry, ...], prefix: str, verb: str
 ) -> Iterator[str]:
-    for entry in fresh:
+    for entry in new_entries:
         other = entries.get(entry.index)
         if other is not None and other != entry:
             yield (
@@ -75,17 +75,18 @@ def leader_completeness(
         yield from _find_conflicting_entries(
             committed.entries, seen.entries, f"member {seen.member} commits", "committed"
         )
-        known = committed.known_in
-        fresh = [e for e in seen.entries if seen.term < known.get(e.index, seen.term + 1)]
-        if not fresh:
+        known_in = committed.known_in
+        # The entries not yet known to be committed in this term or an earlier one.
+        new_entries = [e for e in seen.entries if seen.term < known_in.get(e.index, seen.term + 1)]
+        if not new_entries:
             return committed
         for leader in committed.leaders.values():
-            for entry in fresh:
+            for entry in new_entries:
                 yield from _check_leader_has_entry(leader, entry, seen.term)
         return evolve(
             committed,
-            entries=FrozenMap({**{e.index: e for e in fresh}, **committed.entries}),
-            known_in=known.update({e.index: seen.term for e in fresh}),
+            entries=FrozenMap({**{e.index: e for e in new_entries}, **committed.entries}),
+            known_in=known_in.update({e.index: seen.term for e in new_entries}),
         )
     if isinstance(seen, BecameLeader):
         for index, entry in committed.entries.items():

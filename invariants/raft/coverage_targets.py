@@ -1,6 +1,7 @@
-"""Coverage targets for Raft: states that a run should reach, and that drivers restart from.
+"""Coverage targets for Raft: states that a random search should reach.
 
-Those that lead up to rare node inputs are sought only in runs of Raft without etcd.
+The search also restarts from these states, because rare bugs lie just beyond them. The targets that
+lead up to rare node inputs are sought only in runs of Raft without etcd.
 """
 
 from __future__ import annotations
@@ -85,12 +86,12 @@ def raft_old_term_entry_on_majority_uncommitted(members: Members) -> bool:
         entry = _oldest_uncommitted_entry(node)
         if entry is None:
             continue
-        have = [
+        holders = [
             i
             for i, member in members.items()
             if member.disk.synced.log.term_at(entry.index) == entry.term
         ]
-        if is_quorum(node.configuration, have):
+        if is_quorum(node.configuration, holders):
             return True
     return False
 
@@ -189,8 +190,9 @@ def _allows_reads(group: RaftGroup) -> bool:
 
 
 def _deposed_leaders(members: Members) -> list[Node]:
-    """Return leaders that have committed in their term, if a later leader has committed in its
-    own.
+    """Return the leaders of earlier terms, once the latest leader has committed in its term.
+
+    Only those that have committed in their own term count, because only they can serve reads.
     """
     leaders = _leaders(members)
     if len(leaders) < 2:
@@ -255,10 +257,10 @@ def _has_retry_and_stale_response(group: RaftGroup, leader: Node) -> bool:
     """
     if group.used.get("reads", 0) >= group.config.reads:
         return False
-    first = [queue[0] for link, queue in group.network.queues.items() if link[1] == leader.id]
-    answers = {
+    queue_heads = [queue[0] for link, queue in group.network.queues.items() if link[1] == leader.id]
+    acked_contexts = {
         message.context
-        for message in first
+        for message in queue_heads
         if message.type is MessageType.HEARTBEAT_RESP
         and message.context
         and message.term == leader.term
@@ -266,18 +268,19 @@ def _has_retry_and_stale_response(group: RaftGroup, leader: Node) -> bool:
     pending = [read.context for read in leader.pending_reads]
     reads = [
         message.context
-        for message in first
+        for message in queue_heads
         if message.type is MessageType.READ_INDEX and message.context not in pending
     ]
-    return bool(answers) and any("." in read or read in answers for read in reads)
+    # A retry has a context of the form READ.NUMBER, or reuses one that is being acknowledged.
+    return bool(acked_contexts) and any("." in read or read in acked_contexts for read in reads)
 
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def raft_read_confirmed_with_ack_still_in_flight(group: RaftGroup) -> bool:
     """A ReadIndex response is in flight, and so is another heartbeat response for a read."""
-    flying = [m for queue in group.network.queues.values() for m in queue if m.context]
-    answered = {m.source for m in flying if m.type is MessageType.READ_INDEX_RESP}
-    return any(m.type is MessageType.HEARTBEAT_RESP and m.target in answered for m in flying)
+    in_flight = [m for queue in group.network.queues.values() for m in queue if m.context]
+    responders = {m.source for m in in_flight if m.type is MessageType.READ_INDEX_RESP}
+    return any(m.type is MessageType.HEARTBEAT_RESP and m.target in responders for m in in_flight)
 
 
 @sometimes("raft", source="etcd issue 20418", needs=lambda group: group.config.reads > 2)
@@ -285,18 +288,19 @@ def raft_late_heartbeat_ack_with_read_in_flight(group: RaftGroup) -> bool:
     """A late heartbeat response awaits a leader whose last ReadIndex response is still in
     flight.
     """
+    # The run must still allow two more reads.
     if group.used.get("reads", 0) + 2 > group.config.reads:
         return False
     waiting = group.network.waiting
     return any(
-        any(m.type is MessageType.READ_INDEX_RESP for m in waiting(leader.id, asker))
+        any(m.type is MessageType.READ_INDEX_RESP for m in waiting(leader.id, reader))
         for leader in _leaders(group.members)
         if not leader.pending_reads
         for other in group.ids
         for first in waiting(other, leader.id)[:1]
         if first.type is MessageType.HEARTBEAT_RESP and first.context
-        for asker in group.ids
-        if not waiting(asker, leader.id)
+        for reader in group.ids
+        if not waiting(reader, leader.id)
     )
 
 
@@ -369,6 +373,11 @@ def raft_leader_has_entry_overwritten_before_ack(members: Members) -> bool:
 
 
 def _can_restore_overwritten_entry(members: Members, role: Role) -> bool:
+    """Return whether a node in this role has an entry that another node has overwritten.
+
+    The storage acknowledgement for that entry must still be pending, and the node in this role must
+    be in a late enough term to append the entry again.
+    """
     others = [node for node in nodes_of(members) if node.role is role]
     return any(
         message.index
@@ -409,10 +418,10 @@ HIGH_FAULT_LIMIT = 4
 """Minimum limit on compactions or reorderings for a run to pursue the long scenarios about them."""
 
 
-def _raft_only_predicate(*bounds: str) -> Callable[[RaftGroup], bool]:
+def _raft_only_predicate(*fields: str) -> Callable[[RaftGroup], bool]:
     """Return a predicate: Raft runs without etcd, and each of these configuration fields is set."""
     return lambda group: (
-        all(getattr(group.config, name) for name in bounds)
+        all(getattr(group.config, name) for name in fields)
         and isinstance(group.members[group.ids[0]].application, ValueListApplication)
     )
 
@@ -588,24 +597,26 @@ _RAFT_ONLY_LATE_REPORTS = _raft_only_predicate("late_reports", "snapshots")
 def raft_leader_compacted_past_unpersisted_snapshot(group: RaftGroup) -> bool:
     """A member is still persisting a snapshot, and the leader has already compacted past it."""
     nodes = nodes_of(group.members)
-    begins = max((each.log.compacted for each in nodes if each.role is Role.LEADER), default=0)
-    return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
+    compacted = max((each.log.compacted for each in nodes if each.role is Role.LEADER), default=0)
+    return any(node.unstable.snapshot and node.log.last_index < compacted for node in nodes)
 
 
 @sometimes("raft", source="etcd issue 18055", needs=_RAFT_ONLY_LATE_REPORTS)
 def raft_second_snapshot_before_first_persisted(group: RaftGroup) -> bool:
     """A snapshot is in flight to a member that has not yet persisted an earlier one."""
-    ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
-    ends |= {
+    snapshots = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
+    snapshots |= {
         (node.id, each.snapshot) for each, node in _in_flight_messages(group, MessageType.SNAP)
     }
-    receivers = [member for member, snapshot in ends if snapshot]
+    receivers = [member for member, snapshot in snapshots if snapshot]
+    # A member occurs twice if it has two different snapshots.
     return len(receivers) > len({*receivers})
 
 
 def _log_conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
-    """Yield (leader, member, index) where the member's entry is of an older term than the
-    leader's.
+    """Yield (leader, member, index) for each member's first conflict with a leader's log.
+
+    At that index the member has an uncommitted entry of an older term than the leader's.
     """
     nodes = nodes_of(group.members)
     for leader in nodes:
@@ -622,7 +633,8 @@ def raft_log_conflict_at_leader_applied_index(group: RaftGroup) -> bool:
     end.
     """
     return any(
-        at <= leader.applied <= node.log.last_index for leader, node, at in _log_conflicts(group)
+        index <= leader.applied <= node.log.last_index
+        for leader, node, index in _log_conflicts(group)
     )
 
 
@@ -631,7 +643,7 @@ def raft_log_conflict_in_compacted_range(group: RaftGroup) -> bool:
     """A member has a conflicting entry that the leader has compacted, so only a snapshot can fix
     it.
     """
-    return any(at == leader.log.compacted for leader, _, at in _log_conflicts(group))
+    return any(index == leader.log.compacted for leader, _, index in _log_conflicts(group))
 
 
 _RAFT_ONLY_ASYNC_WRITES = _raft_only_predicate("async_storage_writes", "proposals", "snapshots")
@@ -655,7 +667,7 @@ def raft_unstable_entries_partly_conflict_with_leader(group: RaftGroup) -> bool:
     """A leader's log matches the first of a member's unstable entries and conflicts with a later
     one.
     """
-    return any(node.unstable.offset < at for _, node, at in _log_conflicts(group))
+    return any(node.unstable.offset < index for _, node, index in _log_conflicts(group))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
@@ -700,8 +712,8 @@ def raft_member_with_conflicting_entry_could_win(group: RaftGroup) -> bool:
     This target applies only to the large configurations, those with leadership transfers, where
     many targets compete.
     """
-    for leader, node, at in _log_conflicts(group):
-        terms = [each.disk.written.log.term_at(at) for each in group.members.values()]
+    for leader, node, index in _log_conflicts(group):
+        terms = [each.disk.written.log.term_at(index) for each in group.members.values()]
         if terms.count(leader.term) == 1 and node.term <= leader.term < group.config.terms:
             return True
     return False

@@ -91,9 +91,11 @@ def raft_up_to_date_log_has_all_committed_entries(members: Members) -> Iterator[
     for node in nodes:
         if has_entry(node.log, furthest.commit, term) or not can_campaign(node):
             continue
-        disks = [(i, m.disk.synced.log) for i, m in members.items()]
-        last = (node.log.last_term, node.log.last_index)
-        voters = [i for i, log in disks if i == node.id or (log.last_term, log.last_index) <= last]
+        logs = [(i, m.disk.synced.log) for i, m in members.items()]
+        last_entry = (node.log.last_term, node.log.last_index)
+        voters = [
+            i for i, log in logs if i == node.id or (log.last_term, log.last_index) <= last_entry
+        ]
         if is_quorum(node.configuration, voters):
             yield (
                 f"member {node.id} lacks index {furthest.commit} (term {term}), which member "
@@ -112,8 +114,8 @@ def raft_syncs_before_acking_or_voting(
     before: Members, action: Action, after: Members, observed: tuple[Promised, ...]
 ) -> Iterator[str]:
     """A member acknowledges entries and grants votes only after syncing them to its disk."""
-    for seen in observed:
-        message, synced = seen.message, after[seen.member].disk.synced
+    for promise in observed:
+        message, synced = promise.message, after[promise.member].disk.synced
         if message.type is MessageType.VOTE_RESP:
             durable = synced.term > message.term or (
                 synced.term == message.term and synced.vote == message.target
@@ -124,5 +126,8 @@ def raft_syncs_before_acking_or_voting(
                 synced.term == message.term and synced.log.last_index >= message.index
             )
         if not durable:
-            what = "that vote" if message.type is MessageType.VOTE_RESP else "those entries"
-            yield f"member {seen.member} sent {message.sentence()} before syncing {what} to disk"
+            unsynced = "that vote" if message.type is MessageType.VOTE_RESP else "those entries"
+            yield (
+                f"member {promise.member} sent {message.sentence()} "
+                f"before syncing {unsynced} to disk"
+            )

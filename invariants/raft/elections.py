@@ -109,8 +109,8 @@ def raft_leader_elected_by_voter_quorum(
     if vote is not None:
         voter, term, candidate = vote
         voters = given.voters.get((term, candidate), ())
-        now = tuple(sorted({*voters, voter}))
-        return GrantedVotes(given.voters.set((term, candidate), now))
+        updated = tuple(sorted({*voters, voter}))
+        return GrantedVotes(given.voters.set((term, candidate), updated))
     if isinstance(seen, BecameLeader):
         voters = given.voters.get((seen.term, seen.member), ())
         if not is_quorum(seen.configuration, voters):
@@ -146,13 +146,13 @@ def raft_transfer_waits_for_transferee_to_catch_up(
         target = leader.transferee
         if target == NO_MEMBER:
             continue
-        disk, last = after.members[target].disk.synced, leader.log.last_index
-        lags = disk.term <= leader.term and disk.log.last_index < last
-        is_the_order = partial(_is_timeout_now, leader.term)
-        if lags and after.network.has_got(before.network, source, target, is_the_order):
+        disk, last_index = after.members[target].disk.synced, leader.log.last_index
+        lags = disk.term <= leader.term and disk.log.last_index < last_index
+        is_timeout_now = partial(_is_timeout_now, leader.term)
+        if lags and after.network.has_got(before.network, source, target, is_timeout_now):
             yield (
                 f"leader {source} sent MsgTimeoutNow to member {target}, whose log ends at index "
-                f"{disk.log.last_index}, behind the leader's index {last}"
+                f"{disk.log.last_index}, behind the leader's index {last_index}"
             )
 
 
@@ -180,6 +180,7 @@ VOTE_RESPONSES = (Type.VOTE_RESP, Type.PRE_VOTE_RESP)
 
 
 def has_older_log(request: Message, node: Node) -> bool:
+    """Return whether the candidate in a vote request has a less up-to-date log than ``node``."""
     return (request.log_term, request.index) < (node.log.last_term, node.log.last_index)
 
 
@@ -189,7 +190,7 @@ def raft_no_vote_for_less_up_to_date_log(old: Node, given: Message, new: Node) -
     own.
     """
     if has_older_log(given, old) and any(
-        not answer.reject for answer in sent_messages(old, new, *VOTE_RESPONSES)
+        not response.reject for response in sent_messages(old, new, *VOTE_RESPONSES)
     ):
         last = f"index {old.log.last_index} (term {old.log.last_term})"
         yield (

@@ -1,4 +1,8 @@
-"""Invariants of a follower's handling of appends and snapshots (Raft paper, figures 2, 13)."""
+"""How a follower must handle appends and snapshots (Raft paper, figures 2, 13).
+
+An ``input_invariant`` receives a node before (``old``) and after (``new``) it handles the message
+``given``.
+"""
 
 from __future__ import annotations
 
@@ -23,23 +27,23 @@ def raft_follower_acks_only_entries_matching_leader(
     It does not change its log if it already has all the entries in the message.
     """
     if given.snapshot is not None:
-        named = [(given.snapshot.index, given.snapshot.term)]
+        entry_ids = [(given.snapshot.index, given.snapshot.term)]
     else:
-        named = [(given.index, given.log_term), *((e.index, e.term) for e in given.entries)]
-    matched = named[-1][0] if all(has_entry(new.log, *each) for each in named) else 0
-    safe = max(matched, old.commit)
-    for answer in sent_messages(old, new, Type.APP_RESP):
-        if not answer.reject and answer.index > safe:
+        entry_ids = [(given.index, given.log_term), *((e.index, e.term) for e in given.entries)]
+    matched = entry_ids[-1][0] if all(has_entry(new.log, *each) for each in entry_ids) else 0
+    safe_index = max(matched, old.commit)
+    for response in sent_messages(old, new, Type.APP_RESP):
+        if not response.reject and response.index > safe_index:
             yield (
-                f"acknowledges index {answer.index} after {given.sentence()}, but its log is "
-                f"known to match the leader's only up to index {safe}"
+                f"acknowledges index {response.index} after {given.sentence()}, but its log is "
+                f"known to match the leader's only up to index {safe_index}"
             )
-    if new.commit > safe:
+    if new.commit > safe_index:
         yield (
             f"commits index {new.commit} after {given.sentence()}, but its log is known to match "
-            f"the leader's only up to index {safe}"
+            f"the leader's only up to index {safe_index}"
         )
-    if new.log != old.log and all(has_entry(old.log, *each) for each in named):
+    if new.log != old.log and all(has_entry(old.log, *each) for each in entry_ids):
         yield f"changes its log after {given.sentence()}, although it already has all those entries"
 
 
@@ -50,16 +54,16 @@ def raft_restored_snapshot_is_durable_and_applied(
     """A restored snapshot is synced to disk, and the application's state equals the snapshot's
     data.
     """
-    for seen in observed[-1:]:
-        member, snapshot = after[seen.member], seen.snapshot
+    for restore in observed[-1:]:
+        member, snapshot = after[restore.member], restore.snapshot
         if member.disk.synced.snapshot.index < snapshot.index:
             yield (
-                f"member {seen.member} restored the snapshot at index {snapshot.index} without "
+                f"member {restore.member} restored the snapshot at index {snapshot.index} without "
                 "syncing it to disk"
             )
         memory = member.memory
         if memory is not None and isinstance(memory.state, tuple) and memory.state != snapshot.data:
             yield (
-                f"member {seen.member} has the state {memory.state} after restoring a snapshot; "
+                f"member {restore.member} has the state {memory.state} after restoring a snapshot; "
                 f"expected the snapshot's data {snapshot.data}"
             )

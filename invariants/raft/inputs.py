@@ -17,6 +17,8 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role
 
 InputCheck = Callable[[Node, Message, Node], Iterator[str]]
+"""A function of (node before, input message, node after) that yields violations."""
+
 
 TICK_MESSAGE_TYPE = MessageType.BEAT
 """The message type that represents a tick. An election timeout is represented by MsgHup."""
@@ -30,9 +32,9 @@ def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], 
         def asked(
             before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
         ) -> Iterator[str]:
-            for seen in observed:
-                for words in check(seen.before, seen.given, seen.after):
-                    yield f"member {seen.before.id} {words}"
+            for handled in observed:
+                for violation in check(handled.before, handled.given, handled.after):
+                    yield f"member {handled.before.id} {violation}"
 
         of = tuple(kind.value for kind in kinds)
         transition("raft", source=source, reads=members_of, sees=(Handled,), of=of)(asked)
@@ -42,11 +44,12 @@ def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], 
 
 
 def sent_messages(old: Node, new: Node, *kinds: MessageType) -> list[Message]:
-    """Return the messages of these types that the input produced, including those awaiting a
-    sync.
+    """Return the messages of these types that handling one input produced.
+
+    They include those that wait for a disk sync before they are sent.
     """
-    fresh = new.outbox[len(old.outbox) :] + new.after_append[len(old.after_append) :]
-    return [message for message in fresh if message.type in kinds]
+    produced = new.outbox[len(old.outbox) :] + new.after_append[len(old.after_append) :]
+    return [message for message in produced if message.type in kinds]
 
 
 def remains_leader(old: Node, new: Node) -> bool:

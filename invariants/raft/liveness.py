@@ -29,8 +29,9 @@ DEFAULT_MAX_ELECTION_TICKS = 7
 """Ticks within which every election timer fires in the default configuration."""
 
 STABLE_LEADER_ROUNDS = 16
-"""Rounds for which a leader must remain: more than two election timeouts. A member without a leader
-campaigns within one.
+"""The rounds for which one leader must remain in order to count as stable.
+
+That is more than two election timeouts. A member without a leader campaigns within one.
 """
 
 
@@ -39,11 +40,13 @@ def raft_liveness_rounds(group: RaftGroup) -> int:
 
     In the worst case, one entry is replicated and one is applied per round.
     """
-    longest = max(group.config.election_timeout + len(group.ids), DEFAULT_MAX_ELECTION_TICKS)
+    max_timeout = max(group.config.election_timeout + len(group.ids), DEFAULT_MAX_ELECTION_TICKS)
     disks = [member.disk.written for member in group.members.values()]
-    entries = max(disk.log.last_index for disk in disks) - min(disk.commit for disk in disks)
-    writes = max(len(each.memory.writes) if each.memory else 0 for each in group.members.values())
-    return BASE_ROUNDS * longest // DEFAULT_MAX_ELECTION_TICKS + entries + writes
+    entry_backlog = max(disk.log.last_index for disk in disks) - min(disk.commit for disk in disks)
+    write_backlog = max(
+        len(each.memory.writes) if each.memory else 0 for each in group.members.values()
+    )
+    return BASE_ROUNDS * max_timeout // DEFAULT_MAX_ELECTION_TICKS + entry_backlog + write_backlog
 
 
 def current_leader(group: RaftGroup) -> Node | None:
@@ -82,15 +85,15 @@ def _has_connected_quorum(group: RaftGroup) -> bool:
         return False
     voters = voters_in(furthest.configuration) - {*group.gone()}
     return any(
-        is_quorum(furthest.configuration, among)
-        and not any(source in among and target in among for source, target in group.broken)
+        is_quorum(furthest.configuration, subset)
+        and not any(source in subset and target in subset for source, target in group.broken)
         for size in range(1, len(voters) + 1)
-        for among in combinations(voters, size)
+        for subset in combinations(voters, size)
     )
 
 
 def _is_stuck_after_leader_removal(group: RaftGroup) -> bool:
-    """Return whether the remaining members need votes that they can never get.
+    """Return whether the remaining members need votes that they can never get (anomaly W3).
 
     A leader that removes or demotes itself applies the change first and steps down. Members that do
     not know the change is committed still count it as a voter. With two voters (or one in a half of
@@ -102,9 +105,11 @@ def _is_stuck_after_leader_removal(group: RaftGroup) -> bool:
     if furthest is None or current_leader(group) is not None:
         return False
     voters = voters_in(furthest.configuration)
-    stay = [node for node in nodes if node.id in voters]
-    best = max(map(_last_entry_id, stay), default=None)
-    return not any(is_quorum(n.configuration, voters) for n in stay if _last_entry_id(n) == best)
+    remaining = [node for node in nodes if node.id in voters]
+    latest_entry = max(map(_last_entry_id, remaining), default=None)
+    return not any(
+        is_quorum(n.configuration, voters) for n in remaining if _last_entry_id(n) == latest_entry
+    )
 
 
 def _last_entry_id(node: Node) -> tuple[int, int]:
@@ -200,9 +205,9 @@ def raft_logs_converge(group: RaftGroup) -> Iterator[str]:
     for member_id in _surviving_members(group, leader):
         node = group.node(member_id)
         if node is None or (node.log.last_index, node.log.last_term) != last:
-            has = "crashed" if node is None else _format_entry_count(node)
+            state = "crashed" if node is None else _format_entry_count(node)
             yield (
-                f"member {member_id} has not converged: it has {has}, but the leader's log ends "
+                f"member {member_id} has not converged: it has {state}, but the leader's log ends "
                 f"at index {last[0]} (term {last[1]})"
             )
         elif node.applied < required_commit_index(leader):
@@ -232,9 +237,9 @@ def raft_auto_leave_ends_joint_config(group: RaftGroup) -> Iterator[str]:
         or group.used.get("transfers")
     ):
         return
-    now = leader.configuration
-    if now.is_joint and now.auto_leave:
+    config = leader.configuration
+    if config.is_joint and config.auto_leave:
         yield (
             f"leader {leader.id} has not left its joint configuration, although AutoLeave is set "
-            f"(configuration: {now.sentence()})"
+            f"(configuration: {config.sentence()})"
         )

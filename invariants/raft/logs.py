@@ -23,15 +23,15 @@ from wavetank.model.semantic_types import Index, MemberId
 
 def _first_log_mismatch(left: Log, right: Log) -> Index | None:
     """Return an index where both logs have the same term but differ at or below it, or None."""
-    differs = matches = Index(0)
+    first_conflict = last_match = Index(0)
     for left_entry, right_entry in zip(*overlapping_entries(left, right), strict=True):
         if left_entry is right_entry or left_entry == right_entry:
-            matches = left_entry.index
+            last_match = left_entry.index
         elif left_entry.term == right_entry.term:
             return left_entry.index
-        elif not differs:
-            differs = left_entry.index
-    return matches if differs and matches > differs else None
+        elif not first_conflict:
+            first_conflict = left_entry.index
+    return last_match if first_conflict and last_match > first_conflict else None
 
 
 @always("raft", source="Raft paper, figure 3 and section 5.3", reads=members_of, when=disks_of)
@@ -44,9 +44,9 @@ def log_matching(members: Members) -> Iterator[str]:
         index = _first_log_mismatch(left, right)
         if index is not None:
             entry = left.at(index)
-            words = f"index {index}" if entry is None else describe_entry(entry)
+            position = f"index {index}" if entry is None else describe_entry(entry)
             yield (
-                f"members {one} and {two} have entries of the same term at {words}, but their "
+                f"members {one} and {two} have entries of the same term at {position}, but their "
                 "logs differ at or before that index"
             )
 
@@ -91,15 +91,15 @@ def raft_member_never_panics(member_id: MemberId, member: Member) -> Iterator[st
 def _find_regressions(
     old: Node | PersistentState,
     new: Node | PersistentState,
-    indexes: tuple[str, ...],
-    where: str = "",
+    fields: tuple[str, ...],
+    location: str = "",
 ) -> Iterator[str]:
     """Yield a message for each field that decreased, and for a vote that changed within a term."""
-    for name in indexes:
+    for name in fields:
         if getattr(new, name) < getattr(old, name):
-            yield f"{name}{where} decreased from {getattr(old, name)} to {getattr(new, name)}"
+            yield f"{name}{location} decreased from {getattr(old, name)} to {getattr(new, name)}"
     if old.term == new.term and NO_MEMBER != old.vote != new.vote:
-        yield f"the vote{where} for term {new.term} changed from {old.vote} to {new.vote}"
+        yield f"the vote{location} for term {new.term} changed from {old.vote} to {new.vote}"
 
 
 @transition("raft", source="Raft paper, figure 2; etcd-io/raft node.go HardState", reads=members_of)
@@ -110,8 +110,8 @@ def raft_term_and_commit_never_decrease(
     final.
     """
     for member_id, old, new in changed_nodes(before, after):
-        for words in _find_regressions(old, new, ("term", "commit", "applied")):
-            yield f"member {member_id}: {words}"
+        for regression in _find_regressions(old, new, ("term", "commit", "applied")):
+            yield f"member {member_id}: {regression}"
 
 
 @transition(
@@ -125,23 +125,23 @@ def raft_hard_state_never_regresses(
 
     This holds across restarts.
     """
-    for member_id, was, now in changed_members(before, after):
-        if was.disk.synced is not now.disk.synced:
-            for words in _find_regressions(
-                was.disk.synced, now.disk.synced, ("term", "commit"), " on disk"
+    for member_id, old, new in changed_members(before, after):
+        if old.disk.synced is not new.disk.synced:
+            for regression in _find_regressions(
+                old.disk.synced, new.disk.synced, ("term", "commit"), " on disk"
             ):
-                yield f"member {member_id}: {words}"
+                yield f"member {member_id}: {regression}"
 
 
 @transition("raft", source="Raft paper, figure 3: leader append-only", reads=members_of)
 def leader_append_only(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A leader never overwrites or deletes entries in its own log, except by compaction."""
     for member_id, old, new in changed_nodes(before, after):
-        leads = old.role is Role.LEADER and new.role is Role.LEADER and old.term == new.term
-        if leads and new.log is not old.log:
-            first = max(old.log.compacted, new.log.compacted)
-            old_entries = old.log.entries_after(first)
-            if new.log.between(first, old.log.last_index) != old_entries:
+        stays_leader = old.role is Role.LEADER and new.role is Role.LEADER and old.term == new.term
+        if stays_leader and new.log is not old.log:
+            compacted = max(old.log.compacted, new.log.compacted)
+            old_entries = old.log.entries_after(compacted)
+            if new.log.between(compacted, old.log.last_index) != old_entries:
                 lost = describe_entry(next(e for e in old_entries if new.log.at(e.index) != e))
                 yield f"leader {member_id} overwrote or deleted its own log entry at {lost}"
 
@@ -156,14 +156,14 @@ def raft_running_member_keeps_committed_entries(
     for member_id, old, new in changed_nodes(before, after):
         if new.log is old.log:
             continue
-        first = max(old.log.compacted, new.log.compacted)
-        if new.log.between(first, old.commit) != old.log.between(first, old.commit):
+        compacted = max(old.log.compacted, new.log.compacted)
+        if new.log.between(compacted, old.commit) != old.log.between(compacted, old.commit):
             yield (
                 f"member {member_id} changed a log entry at or below its commit index {old.commit}"
             )
-        if first <= old.commit and new.log.term_at(first) != old.log.term_at(first):
+        if compacted <= old.commit and new.log.term_at(compacted) != old.log.term_at(compacted):
             yield (
-                f"member {member_id} changed the term of the committed entry at index {first}, "
+                f"member {member_id} changed the term of the committed entry at index {compacted}, "
                 "where its log begins"
             )
         if new.log.compacted > max(old.commit, new.commit):

@@ -22,23 +22,24 @@ def raft_config_is_well_formed(member_id: MemberId, member: Member) -> Iterator[
     """
     if member.memory is None:
         return
-    now = member.memory.node.configuration
-    both = {*now.learners} & voters_in(now)
-    if both:
+    config = member.memory.node.configuration
+    overlap = {*config.learners} & voters_in(config)
+    if overlap:
         yield (
-            f"member {member_id} lists {sorted(both)} as both voters and learners (configuration: "
-            f"{now.sentence()})"
+            f"member {member_id} lists {sorted(overlap)} "
+            f"as both voters and learners (configuration: "
+            f"{config.sentence()})"
         )
-    strangers = {*now.learners_next} - {*now.outgoing}
-    if strangers:
+    not_outgoing = {*config.learners_next} - {*config.outgoing}
+    if not_outgoing:
         yield (
-            f"member {member_id} lists {sorted(strangers)} in LearnersNext, but they are not "
-            f"outgoing voters (configuration: {now.sentence()})"
+            f"member {member_id} lists {sorted(not_outgoing)} in LearnersNext, but they are not "
+            f"outgoing voters (configuration: {config.sentence()})"
         )
-    if now.outgoing and not now.voters:
+    if config.outgoing and not config.voters:
         yield (
             f"member {member_id} has a joint configuration with no incoming voters "
-            f"(configuration: {now.sentence()})"
+            f"(configuration: {config.sentence()})"
         )
 
 
@@ -49,13 +50,13 @@ def raft_config_is_well_formed(member_id: MemberId, member: Member) -> Iterator[
 )
 def raft_configs_match_at_same_applied_index(members: Members) -> Iterator[str]:
     """Members with the same applied index have the same configuration."""
-    known: dict[int, tuple[int, Configuration]] = {}
+    by_applied_index: dict[int, tuple[int, Configuration]] = {}
     for member_id, member in members.items():
         if member.memory is None:
             continue
         node = member.memory.node
         applied = node.applied if node.unstable.snapshot is None else node.unstable.snapshot.index
-        other, configuration = known.setdefault(applied, (member_id, node.configuration))
+        other, configuration = by_applied_index.setdefault(applied, (member_id, node.configuration))
         if configuration is not node.configuration and configuration != node.configuration:
             yield (
                 f"members {other} and {member_id} have both applied index {applied}, but their "

@@ -39,10 +39,10 @@ def nodes_of(members: Members) -> tuple[Node, ...]:
 
 def changed_members(before: Members, after: Members) -> Iterator[tuple[MemberId, Member, Member]]:
     """Yield (id, before, after) for each member that the step changed."""
-    for member_id, now in after.items():
-        was = before[member_id]
-        if was is not now:
-            yield member_id, was, now
+    for member_id, new in after.items():
+        old = before[member_id]
+        if old is not new:
+            yield member_id, old, new
 
 
 @memoize_last_call
@@ -51,9 +51,9 @@ def changed_nodes(before: Members, after: Members) -> tuple[tuple[MemberId, Node
     step.
     """
     return tuple(
-        (member_id, was.memory.node, now.memory.node)
-        for member_id, was, now in changed_members(before, after)
-        if was.memory is not None and now.memory is not None and was.memory is not now.memory
+        (member_id, old.memory.node, new.memory.node)
+        for member_id, old, new in changed_members(before, after)
+        if old.memory is not None and new.memory is not None and old.memory is not new.memory
     )
 
 
@@ -85,8 +85,9 @@ def members_in(configuration: Configuration) -> set[MemberId]:
 
 
 def can_campaign(node: Node) -> bool:
-    """Return whether the node should campaign when its election timer fires (etcd-io/raft
-    ``hup``).
+    """Return whether the node should campaign when its election timer fires.
+
+    The conditions are those of ``hup`` in etcd-io/raft.
     """
     return (
         node.id in voters_in(node.configuration)
@@ -113,9 +114,7 @@ def intersects_every_quorum(configuration: Configuration, holders: Collection[in
 
 
 def has_entry(log: Log, index: Index, term: Term) -> bool:
-    """Return whether the log has the entry with this index and term, or has compacted that
-    index.
-    """
+    """Return whether the log has an entry with this index and term, or has compacted it."""
     return index < log.compacted or log.term_at(index) == term
 
 

@@ -1,4 +1,11 @@
-"""Linearizability of ReadIndex and lease-based reads (dissertation, 6.4)."""
+"""Linearizability of ReadIndex and lease-based reads (dissertation, 6.4).
+
+A read's *floor* is the highest commit index known when it was requested. A read that is served
+below its floor is stale. Real etcd has two such anomalies, each with an invariant of its own:
+
+- W4: in a group with a single voter, the leader answers without the checks that a quorum needs.
+- R10: a deposed leader serves a lease-based read.
+"""
 
 from __future__ import annotations
 
@@ -30,57 +37,69 @@ class MinReadIndexes:
 
     - ``committed``, ``by_term``: the highest known commit index, overall and by term.
     - ``floors``, ``floors_by_term``: their values when each read was requested, by read context.
-    - ``lone``: the terms whose leader was the only voter when it was elected.
+    - ``single_voter_terms``: the terms whose leader was the only voter when it was elected.
     - ``own``: for each term, the first commit index that included an entry of that term.
-    - ``usurped``: the reads received by a non-voting leader while another member was the only
-      voter.
+    - ``non_voter_reads``: the reads received by a non-voting leader while another member was the
+      only voter.
     """
 
     committed: int = 0
     by_term: FrozenMap[int, int] = FrozenMap()
     floors: FrozenMap[str, int] = FrozenMap()
     floors_by_term: FrozenMap[str, FrozenMap[int, int]] = FrozenMap()
-    lone: frozenset[int] = frozenset()
+    single_voter_terms: frozenset[int] = frozenset()
     own: FrozenMap[int, int] = FrozenMap()
-    usurped: frozenset[str] = frozenset()
+    non_voter_reads: frozenset[str] = frozenset()
 
-    def is_answered_unasked(self, seen: ReadConfirmed) -> bool:
+    def skips_quorum_check(self, seen: ReadConfirmed) -> bool:
         """Return whether the leader skipped a necessary check because there is one voter (W4).
 
         etcd-io/raft does not check whether that voter is the leader itself.
         """
-        return seen.context in self.usurped or self.is_of_a_lone_beginner(seen)
+        return seen.context in self.non_voter_reads or self.may_precede_first_commit(seen)
 
-    def is_of_a_lone_beginner(self, seen: ReadConfirmed) -> bool:
+    def may_precede_first_commit(self, seen: ReadConfirmed) -> bool:
         """Return whether a single voter may have responded before committing in its term.
 
         It needs no quorum, so it does not wait for that commit either (etcd-io/raft raft.go,
         IsSingleton). The commit index that it loaded from disk may be stale (W4).
         """
         committed = self.floors_by_term.get(seen.context, FrozenMap())
-        return seen.term in self.lone and committed.get(seen.term, 0) < self.own.get(seen.term, inf)
+        return seen.term in self.single_voter_terms and committed.get(seen.term, 0) < self.own.get(
+            seen.term, inf
+        )
 
 
 def _update_min_read_indexes(floors: MinReadIndexes, seen: Observation) -> MinReadIndexes:
     """Return the floors updated with an observation. A retried read keeps its first floor."""
     if isinstance(seen, BecameLeader):
-        alone = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
-        return evolve(floors, lone=floors.lone | {seen.term}) if alone else floors
+        is_single_voter = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
+        return (
+            evolve(floors, single_voter_terms=floors.single_voter_terms | {seen.term})
+            if is_single_voter
+            else floors
+        )
     if isinstance(seen, Handled) and seen.given.type is READ_REQUEST_TYPE:
-        node, now = seen.before, seen.before.configuration
-        if node.leader == node.id not in now.voters and len(now.voters) == 1 and not now.outgoing:
-            return evolve(floors, usurped=floors.usurped | {seen.given.context})
+        node, config = seen.before, seen.before.configuration
+        # The node is leader but no longer a voter, and exactly one other member is.
+        if (
+            node.leader == node.id not in config.voters
+            and len(config.voters) == 1
+            and not config.outgoing
+        ):
+            return evolve(floors, non_voter_reads=floors.non_voter_reads | {seen.given.context})
     if isinstance(seen, Committed):
-        last = seen.entries[-1].index
+        commit = seen.entries[-1].index
+        # This is the term's first commit of an entry of its own.
         if seen.entries[-1].term == seen.term not in floors.own:
-            floors = evolve(floors, own=floors.own.set(seen.term, last))
-        known = floors.by_term.get(seen.term, 0)
-        if last <= floors.committed and last <= known:
+            floors = evolve(floors, own=floors.own.set(seen.term, commit))
+        term_commit = floors.by_term.get(seen.term, 0)
+        if commit <= floors.committed and commit <= term_commit:
             return floors
         return evolve(
             floors,
-            committed=max(last, floors.committed),
-            by_term=floors.by_term.set(seen.term, max(last, known)),
+            committed=max(commit, floors.committed),
+            by_term=floors.by_term.set(seen.term, max(commit, term_commit)),
         )
     if isinstance(seen, ReadInvoked) and seen.context not in floors.floors:
         return evolve(
@@ -91,12 +110,13 @@ def _update_min_read_indexes(floors: MinReadIndexes, seen: Observation) -> MinRe
     return floors
 
 
-def _describe_stale_read(floors: MinReadIndexes, seen: ReadConfirmed) -> str:
-    floor = floors.floors.get(seen.context, 0)
-    if seen.index >= floor:
+def _describe_stale_read(floors: MinReadIndexes, read: ReadConfirmed) -> str:
+    """Return a message if the read is served below its floor, else ""."""
+    floor = floors.floors.get(read.context, 0)
+    if read.index >= floor:
         return ""
     return (
-        f"stale read: member {seen.member} may serve read {seen.context} at index {seen.index}, "
+        f"stale read: member {read.member} may serve read {read.context} at index {read.index}, "
         f"but index {floor} was committed before the read was requested"
     )
 
@@ -119,7 +139,7 @@ def raft_read_index_is_linearizable(
     if (
         isinstance(seen, ReadConfirmed)
         and not seen.on_lease
-        and not floors.is_answered_unasked(seen)
+        and not floors.skips_quorum_check(seen)
     ):
         stale = _describe_stale_read(floors, seen)
         if stale:
@@ -142,7 +162,7 @@ def raft_single_voter_reads_are_linearizable(
 
     etcd does not guarantee this.
     """
-    if isinstance(seen, ReadConfirmed) and floors.is_answered_unasked(seen):
+    if isinstance(seen, ReadConfirmed) and floors.skips_quorum_check(seen):
         stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
@@ -177,7 +197,11 @@ def raft_lease_reads_miss_only_later_term_entries(
     floors: MinReadIndexes, seen: Observation
 ) -> Generator[str, None, MinReadIndexes]:
     """A lease-based read can miss only entries that were committed in a later term."""
-    if isinstance(seen, ReadConfirmed) and seen.on_lease and not floors.is_of_a_lone_beginner(seen):
+    if (
+        isinstance(seen, ReadConfirmed)
+        and seen.on_lease
+        and not floors.may_precede_first_commit(seen)
+    ):
         by_term = floors.floors_by_term.get(seen.context, FrozenMap())
         floor = max((index for term, index in by_term.items() if term <= seen.term), default=0)
         if seen.index < floor:

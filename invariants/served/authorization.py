@@ -31,8 +31,8 @@ def _known_rbac_objects(plane: ControlPlane) -> list[Any]:
     """Return the default RBAC objects, and those in any API server's cache, however stale."""
     from wavetank.model.apiserver.default_roles import default_rbac_objects
 
-    sent = (each for kind in _RBAC_KINDS for each in watch_cache_contents(plane, kind).values())
-    cached = (each.obj for objects in sent for each in objects.values())
+    caches = (each for kind in _RBAC_KINDS for each in watch_cache_contents(plane, kind).values())
+    cached = (each.obj for objects in caches for each in objects.values())
     return [*default_rbac_objects(), *cached]
 
 
@@ -54,14 +54,14 @@ def _may_select_role(selector: Any, role: Any) -> bool:
 
 
 def _policy_rules_for_user(objects: Sequence[Any], user: User, namespace: str) -> Iterator[Any]:
-    wanted = {
+    bound_roles = {
         (ref["kind"], each.metadata.namespace if ref["kind"] == "Role" else "", ref["name"])
         for each in objects
         if (ref := each.rest.get("roleRef"))
         and each.metadata.namespace in ("", namespace)
         and _binding_applies_to_user(each, user)
     }
-    roles = [o for o in objects if (o.kind, o.metadata.namespace, o.metadata.name) in wanted]
+    roles = [o for o in objects if (o.kind, o.metadata.namespace, o.metadata.name) in bound_roles]
     for role in roles:  # grows as aggregated roles are found
         yield from role.rest.get("rules") or ()
         for selector in (role.rest.get("aggregationRule") or {}).get("clusterRoleSelectors") or ():
@@ -74,13 +74,17 @@ def _policy_rules_for_user(objects: Sequence[Any], user: User, namespace: str) -
 def _is_authorized(plane: ControlPlane, user: User, call: Call) -> bool:
     path, _, query = call.path.partition("?")
     root, *parts = filter(None, path.split("/"))
+    # A path starts with /api/VERSION or /apis/GROUP/VERSION.
     group, parts = ("", parts[1:]) if root == "api" else (parts[0], parts[2:])
     namespace = parts[1] if parts[0] == "namespaces" and len(parts) > 1 else ""
     if namespace and parts[2:] and parts[2] not in ("status", "finalize"):
         parts = parts[2:]
-    plural, name, sub, *_ = (*parts, "", "")
-    resources = {"*", f"{plural}/{sub}", f"*/{sub}"} if sub else {"*", plural}
+    plural, name, subresource, *_ = (*parts, "", "")
+    resources = (
+        {"*", f"{plural}/{subresource}", f"*/{subresource}"} if subresource else {"*", plural}
+    )
     return any(
+        # A request without a name has the verb for collections.
         {"*", _VERBS_BY_METHOD[call.method][not name]} & set(rule["verbs"])
         and {"*", group} & set(rule.get("apiGroups") or ())
         and resources & set(rule.get("resources") or ())
@@ -106,7 +110,7 @@ def rbac_allows_only_requests_granted_by_role(
     if not isinstance(action, Call) or action.user is None or before.etcd is not None:
         return
     user = action.user
-    succeeded = any(seen.response.ok for seen in observed)
+    succeeded = any(event.response.ok for event in observed)
     if (
         succeeded
         and "system:masters" not in user.groups

@@ -69,6 +69,8 @@ _OUTCOME_FIELDS = (
     *("status.completedIndexes", "status.lastScheduleTime", "status.lastSuccessfulTime"),
     *("status.disruptionsAllowed", "status.currentHealthy", "status.expectedPods", "status.used"),
 )
+"""The paths of the fields that :func:`cluster_outcome` records for each object."""
+
 _OUTCOME_CONDITIONS = ("Ready", "Available", "Progressing", "Complete", "Failed", "Suspended")
 
 
@@ -80,34 +82,39 @@ def object_name(obj: Any) -> str:
 def final_state(
     plane: ControlPlane, made: Collection[str], also: Collection[str] = ()
 ) -> StateEntries:
-    """Return the custom resources, the objects with a UID in ``made``, and those named in ``also``.
+    """Return the custom resources, the objects with a UID in ``made``, and those in ``also``.
 
-    Objects whose owners are gone are omitted, because the garbage collector deletes them. So is
-    the revision history, because a controller that misses an edit makes no revision for it.
+    ``made`` holds the UIDs of the objects that the operator created. ``also`` holds names as
+    :func:`object_name` returns them.
+
+    Objects whose owners are gone are omitted, because the garbage collector deletes them. So is the
+    revision history, because a controller that misses an edit makes no revision for it.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids, stable = {obj.metadata.uid for obj in objects}, _build_text_normalizer(plane)
+    uids, normalize = {obj.metadata.uid for obj in objects}, _build_text_normalizer(plane)
     entries = []
     for obj in objects:
         meta, is_custom = obj.metadata, isinstance(obj, CustomResource)
-        is_made = meta.uid in made
-        if obj.kind in IGNORED_KINDS or not (is_made or is_custom or object_name(obj) in also):
+        is_created = meta.uid in made
+        if obj.kind in IGNORED_KINDS or not (is_created or is_custom or object_name(obj) in also):
             continue
         if meta.owner_references and all(each.uid not in uids for each in meta.owner_references):
             continue
         if _is_revision_history(obj):
             continue
         data = encode_object(obj)
-        content = {"labels": dict(meta.labels), **desired_state(data)} if is_made else {}
+        content = {"labels": dict(meta.labels), **desired_state(data)} if is_created else {}
         if is_custom:
             content["status"] = without_volatile_status(data.get("status") or {}, plane.clock)
             if meta.deletion_timestamp is not None:
                 content["being deleted"] = True
-        elif not is_made:
-            notes = meta.annotations.items()
-            kept = {key: text for key, text in notes if not _BOOKKEEPING_ANNOTATION.search(key)}
+        elif not is_created:
+            annotations = meta.annotations.items()
+            kept = {
+                key: text for key, text in annotations if not _BOOKKEEPING_ANNOTATION.search(key)
+            }
             content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
-        entries.append([stable(object_name(obj)), map_strings(content, stable)])
+        entries.append([normalize(object_name(obj)), map_strings(content, normalize)])
     return entries
 
 
@@ -125,7 +132,7 @@ def cluster_outcome(plane: ControlPlane) -> StateEntries:
 
     Placement, times and the fields that only newer releases write are left out.
     """
-    stable = _build_text_normalizer(plane)
+    normalize = _build_text_normalizer(plane)
     entries = []
     for obj in (kv.value for kv in plane.store.keys.values()):
         if obj.kind in IGNORED_KINDS or _is_revision_history(obj):
@@ -142,7 +149,7 @@ def cluster_outcome(plane: ControlPlane) -> StateEntries:
             "scheduled": obj.kind == "Pod" and bool(obj.spec.node_name),
         }
         decided = {key: value for key, value in content.items() if value}
-        entries.append([stable(object_name(obj)), map_strings(decided, stable)])
+        entries.append([normalize(object_name(obj)), map_strings(decided, normalize)])
     return entries
 
 
@@ -156,26 +163,29 @@ def _build_text_normalizer(plane: ControlPlane) -> Callable[[str], str]:
     """Return a function that replaces the UIDs, generated names, hashes and times in a text."""
     objects = [kv.value for kv in plane.store.keys.values()]
     uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
-    stems = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
-    generated = re.compile(rf"({stems})\d+\b" if stems else "(?!)()")
+    prefixes = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
+    # The pattern (?!) never matches.
+    generated = re.compile(rf"({prefixes})\d+\b" if prefixes else "(?!)()")
     labelled = (obj.metadata.labels.get(key, "") for obj in objects for key in _REVISION_LABELS)
     hashes = {found[0] for each in labelled if (found := re.search(r"[a-z\d]{5,}$", each))}
     revision = re.compile(rf"\b({'|'.join(sorted(hashes))})\b" if hashes else "(?!)")
-    sets = [obj for obj in objects if obj.kind == "StatefulSet"]
-    members = {
-        f"{o.metadata.name}-{o.spec.start + n}" for o in sets for n in range(o.spec.replicas)
+    stateful_sets = [obj for obj in objects if obj.kind == "StatefulSet"]
+    ordinal_names = {
+        f"{o.metadata.name}-{o.spec.start + n}"
+        for o in stateful_sets
+        for n in range(o.spec.replicas)
     }
 
     def without_suffix(name: re.Match[str]) -> str:
-        return name[0] if name[0] in members else f"{name[1]}*"
+        return name[0] if name[0] in ordinal_names else f"{name[1]}*"
 
-    def stable(text: str) -> str:
+    def normalize(text: str) -> str:
         text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
         return _TIMESTAMP_PATTERN.sub(
             "<time>", revision.sub("*", generated.sub(without_suffix, text))
         )
 
-    return stable
+    return normalize
 
 
 def _is_revision_history(obj: Any) -> bool:
@@ -211,6 +221,7 @@ def without_volatile_status(data: Any, now: int) -> Any:
 
 def _is_timestamp(value: Any, now: int) -> bool:
     if isinstance(value, int | float):
+        # A number is a time if it is within a year of the clock, in seconds or milliseconds.
         return any(abs(value / unit - now) < _SECONDS_PER_YEAR for unit in (1, 1000))
     return isinstance(value, str) and _TIMESTAMP_PATTERN.fullmatch(value) is not None
 
@@ -231,11 +242,11 @@ def describe_final_differences(
     lines = []
     for name in {**absent, **surplus}:
         if paired[name]:  # objects with generated names share one name here
-            now, wanted = paired[name] + surplus[name], paired[name] + absent[name]
+            actual, wanted = paired[name] + surplus[name], paired[name] + absent[name]
             problem, line = (
                 "count",
                 (
-                    f"{name} exists {_format_occurrences(now)}, but "
+                    f"{name} exists {_format_occurrences(actual)}, but "
                     f"{_format_occurrences(wanted)} in {other_run}"
                 ),
             )
@@ -295,8 +306,8 @@ def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[st
     if isinstance(expected, dict) and isinstance(found, dict | None):
         present = found or {}
         for key in sorted({*expected, *(() if OTHER_KEYS_ALLOWED in expected else present)}):
-            inner = f"{path}.{key}" if path else key
-            yield from _differences(expected.get(key), present.get(key), inner)
+            child_path = f"{path}.{key}" if path else key
+            yield from _differences(expected.get(key), present.get(key), child_path)
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         pairs, _, _ = pair_by_distance(expected, found, count_differences)
         for one, other in pairs:
@@ -306,10 +317,15 @@ def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[st
 
 
 def count_differences(expected: Any, found: Any) -> int:
+    """Return the number of places in which a value does not meet its expectation."""
     return sum(1 for _ in _differences(expected, found))
 
 
 def entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:
+    """Return the number of differences between two entries, or None if the names differ.
+
+    The expected name is a glob pattern.
+    """
     return count_differences(expected[1], found[1]) if fnmatchcase(found[0], expected[0]) else None
 
 
@@ -327,26 +343,26 @@ def pair_by_distance(
         for j, other in enumerate(right)
         if (cost := distance(one, other)) is not None
     }
-    partner: dict[int, int] = {}
+    left_of: dict[int, int] = {}
 
     def augment(i: int, visited: set[int]) -> bool:
         for j in range(len(right)):
             if costs.get((i, j)) == 0 and j not in visited:
                 visited.add(j)
-                if j not in partner or augment(partner[j], visited):
-                    partner[j] = i
+                if j not in left_of or augment(left_of[j], visited):
+                    left_of[j] = i
                     return True
         return False
 
     unpaired = {i for i in range(len(left)) if not augment(i, set())}
     for i, j in sorted(costs, key=costs.__getitem__):
-        if i in unpaired and j not in partner:
-            partner[j] = i
+        if i in unpaired and j not in left_of:
+            left_of[j] = i
             unpaired.remove(i)
     return (
-        [(left[i], right[j]) for j, i in sorted(partner.items())],
+        [(left[i], right[j]) for j, i in sorted(left_of.items())],
         [left[i] for i in sorted(unpaired)],
-        [other for j, other in enumerate(right) if j not in partner],
+        [other for j, other in enumerate(right) if j not in left_of],
     )
 
 
@@ -397,6 +413,7 @@ def _common_name_glob(one: str, other: str) -> str:
 
 
 def _widen_value(expected: Any, found: Any) -> Any:
+    """Return the expected value with placeholders wherever ``found`` differs from it."""
     if not count_differences(expected, found):
         return expected
     if isinstance(expected, dict) and isinstance(found, dict):
@@ -413,6 +430,7 @@ def _widen_value(expected: Any, found: Any) -> Any:
 
 
 def _redact_values(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, Any]:
+    """Replace each secret with a placeholder that keeps whether ``found`` matches it."""
     return {
         key: value
         if value in (ANY_VALUE, OPTIONAL_VALUE)
@@ -429,7 +447,7 @@ def redact_secrets(expected: StateEntries, found: StateEntries) -> StateEntries:
     A trace stores the expectation, and must not contain the values.
     """
 
-    def conceal(name: str, content: Any, actual: Mapping[str, Any]) -> list[Any]:
+    def redact(name: str, content: Any, actual: Mapping[str, Any]) -> list[Any]:
         if not (_is_secret_entry(name) and isinstance(content, dict)):
             return [name, content]
         hidden = {
@@ -440,6 +458,6 @@ def redact_secrets(expected: StateEntries, found: StateEntries) -> StateEntries:
         return [name, {**content, **hidden}]
 
     pairs, unpaired, _ = pair_by_distance(expected, found, entry_distance)
-    return [conceal(one[0], one[1], other[1]) for one, other in pairs] + [
-        conceal(name, content, {}) for name, content in unpaired
+    return [redact(one[0], one[1], other[1]) for one, other in pairs] + [
+        redact(name, content, {}) for name, content in unpaired
     ]

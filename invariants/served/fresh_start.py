@@ -34,9 +34,10 @@ def kind_of_entry(name: str) -> str:
 def fresh_start_expectation(
     fresh: StateEntries, earlier: Sequence[StateEntries], found: StateEntries
 ) -> StateEntries:
-    """Return the expectation that ``found`` misses exactly where it has failed to follow users.
+    """Return an expectation that ``found`` fails only where it does not reflect an edit.
 
-    ``fresh`` and ``earlier`` are the ends of runs that start with the last spec and earlier ones.
+    ``found`` is the final state of the run with the edits. ``fresh`` and ``earlier`` are the final
+    states of runs that start with the last spec and with earlier ones.
     """
 
     def versions_of(name: str) -> list[Any]:
@@ -79,7 +80,9 @@ def _mask_immutable_fields(name: str, content: Any) -> Any:
     content = dict(content)
     if "status" in content:
         status = content["status"] if isinstance(content["status"], dict) else {}
-        current = {key: it for key, it in status.items() if CURRENT_STATE_FIELDS.fullmatch(key)}
+        current = {
+            key: value for key, value in status.items() if CURRENT_STATE_FIELDS.fullmatch(key)
+        }
         content["status"] = current or OPTIONAL_VALUE
     if kind_of_entry(name) == "StatefulSet" and isinstance(content.get("spec"), dict):
         content["spec"] = content["spec"] | dict.fromkeys(_IMMUTABLE_FIELDS, OPTIONAL_VALUE)
@@ -94,7 +97,10 @@ def _mask_immutable_fields(name: str, content: Any) -> Any:
 def _mask_all_but_stale_parts(
     wanted: Any, earlier: Sequence[Any], found: Any, *, is_status: bool = False
 ) -> Any:
-    """Return ``wanted``, with placeholders where ``found`` differs but has no earlier value."""
+    """Return ``wanted``, with a placeholder for each difference that is not a stale value.
+
+    A value in ``found`` is stale if one of the ``earlier`` versions has it too.
+    """
     if not count_differences(wanted, found):
         return wanted
     if isinstance(wanted, dict) and isinstance(found, dict):

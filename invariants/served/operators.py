@@ -43,6 +43,7 @@ _RETENTION_POLICY_PATTERN = re.compile(
     r'|"(retain|orphan|preserve|keep(?!_?alive))\w*": ?true',
     re.IGNORECASE,
 )
+"""Matches the JSON of a spec that asks to keep its objects after it is deleted."""
 
 
 def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
@@ -51,42 +52,42 @@ def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
 
 @ghost("served", start=_no_created_objects, sees=(ApiEvent,))
 def made_by_the_operator(
-    made: CreatedByUid, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    created: CreatedByUid, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> CreatedByUid:
     """All objects that the operator has ever created."""
-    return record_creation(made, seen)
+    return record_creation(created, event)
 
 
 @ghost("served", start=_no_created_objects, sees=(ApiEvent,))
 def made_for_custom_resources(
-    made: CreatedByUid, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    created: CreatedByUid, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> CreatedByUid:
     """The first custom resource, and all objects that the operator has created since.
 
     What the operator creates before that, such as its own configuration, is for no resource.
     """
-    if made:
-        return record_creation(made, seen)
-    is_first = isinstance(seen.obj, CustomResource) and seen.by != OPERATOR_CLIENT_NAME
-    return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_first else made
+    if created:
+        return record_creation(created, event)
+    is_first = isinstance(event.obj, CustomResource) and event.by != OPERATOR_CLIENT_NAME
+    return created.set(event.uid, f"{event.kind} {event.key}") if is_first else created
 
 
 @ghost("served", start=lambda plane: "", sees=(MockStateRecorded,))
 def state_of_the_mocks(
-    state: str, before: ControlPlane, seen: MockStateRecorded, after: ControlPlane
+    state: str, before: ControlPlane, event: MockStateRecorded, after: ControlPlane
 ) -> str:
     """The final state of the user's mocks as JSON, or "" if there are none."""
-    return seen.state
+    return event.state
 
 
 @ghost("served", start=lambda plane: False, sees=(ApiEvent,))
 def retention_was_requested(
-    was: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    is_requested: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether a deleted custom resource had ``deletionPolicy: Retain``, or the like."""
-    if was or seen.verb != "deleted" or not isinstance(seen.obj, CustomResource):
-        return was
-    fields = seen.obj.spec.items() if isinstance(seen.obj.spec, Mapping) else ()
+    if is_requested or event.verb != "deleted" or not isinstance(event.obj, CustomResource):
+        return is_requested
+    fields = event.obj.spec.items() if isinstance(event.obj.spec, Mapping) else ()
     return bool(
         _RETENTION_POLICY_PATTERN.search(
             to_canonical_json({k: v for k, v in fields if isinstance(v, str | bool)})
@@ -123,10 +124,11 @@ def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[
             summary = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
         else:
             continue
-        stem = data["metadata"].get("generateName")
+        generate_name = data["metadata"].get("generateName")
         key = _replace_uids(object_name(obj), uids)
-        if stem:
-            prefix = f"{key[: -len(obj.metadata.name)]}{stem}"
+        # A generated name becomes its prefix, an asterisk and a running number.
+        if generate_name:
+            prefix = f"{key[: -len(obj.metadata.name)]}{generate_name}"
             key = f"{prefix}*{sum(each.startswith(f'{prefix}*') for each in found)}"
         found[key] = summary
     return found
@@ -157,12 +159,12 @@ def operator_eventually_stops_writing(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:
     """Without external changes, an operator eventually stops writing."""
-    for seen in observed:
-        if seen.writes:
-            times = "once" if seen.writes == 1 else f"{seen.writes} times"
+    for event in observed:
+        if event.writes:
+            times = "once" if event.writes == 1 else f"{event.writes} times"
             yield attach_symptom(
                 f"the operator has not converged: it still wrote {times} in the last "
-                f"{seen.seconds} s",
+                f"{event.seconds} s",
                 Symptom("writes"),
             )
 
@@ -178,18 +180,19 @@ def operator_converges_to_fault_free_state(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    made: CreatedByUid,
+    created: CreatedByUid,
     mocks: str = "",
 ) -> Iterator[str]:
     """After the faults stop, the cluster converges to the same state as in a fault-free run."""
-    for seen in observed:
-        expected: Any = parse_json(seen.undisturbed) if seen.undisturbed else None
+    for event in observed:
+        # ``undisturbed`` is the final state of the fault-free runs, as JSON.
+        expected: Any = parse_json(event.undisturbed) if event.undisturbed else None
         if isinstance(expected, list):
             names = {name for name, _ in expected}
-            found = final_state(after, made, names) + mock_entries(after, mocks)
+            found = final_state(after, created, names) + mock_entries(after, mocks)
             yield from describe_final_differences(expected, found)
         elif expected is not None:  # older traces store a map, without the status
-            yield from _describe_differences(expected, summarize_operator_objects(after, made))
+            yield from _describe_differences(expected, summarize_operator_objects(after, created))
 
 
 def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
@@ -214,7 +217,7 @@ def operator_leaves_no_orphaned_objects(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    made: CreatedByUid,
+    created: CreatedByUid,
     is_retained: bool = False,
 ) -> Iterator[str]:
     """After all custom resources are deleted, none of the objects that the operator created for
@@ -223,7 +226,7 @@ def operator_leaves_no_orphaned_objects(
     if is_retained or any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         return
     has_data = any(not is_deleting(each) for each in after.stored_objects(VOLUME_KINDS[0]))
-    for key in summarize_operator_objects(after, made):
+    for key in summarize_operator_objects(after, created):
         if (kind := key.split()[0]) not in VOLUME_KINDS and not (has_data and kind == "Secret"):
             message = f"{key} has leaked: it still exists after all custom resources were deleted"
             yield attach_symptom(message, Symptom("leaked", kind))
@@ -240,31 +243,31 @@ def operator_deletes_only_owned_objects(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    made: CreatedByUid,
+    created: CreatedByUid,
 ) -> Iterator[str]:
     """An operator deletes only its custom resources, what it has created, and their dependents."""
-    for seen in observed:
-        if seen.by != OPERATOR_CLIENT_NAME or seen.verb != "deleted" or seen.uid in made:
+    for event in observed:
+        if event.by != OPERATOR_CLIENT_NAME or event.verb != "deleted" or event.uid in created:
             continue
-        if not is_deleting(seen.before) and not _belongs_to_operator(seen.obj, before, made):
-            message = f"the operator deleted {seen.kind} {seen.key}, which it did not create"
-            yield attach_symptom(message, Symptom("deleted", seen.kind))
+        if not is_deleting(event.before) and not _belongs_to_operator(event.obj, before, created):
+            message = f"the operator deleted {event.kind} {event.key}, which it did not create"
+            yield attach_symptom(message, Symptom("deleted", event.kind))
 
 
-def _belongs_to_operator(obj: Any, plane: ControlPlane, made: CreatedByUid) -> bool:
-    """Return whether an object descends from a custom resource or from one of ``made``."""
+def _belongs_to_operator(obj: Any, plane: ControlPlane, created: CreatedByUid) -> bool:
+    """Return whether an object descends from a custom resource or an operator's object."""
     if obj.kind == "PersistentVolumeClaim":  # the claims of a StatefulSet have no owner
-        sets = (
-            each.rpartition("/")[2] for each in made.values() if each.startswith("StatefulSet ")
+        set_names = (
+            each.rpartition("/")[2] for each in created.values() if each.startswith("StatefulSet ")
         )
-        if any(re.search(rf"-{re.escape(name)}-\d+$", obj.metadata.name) for name in sets):
+        if any(re.search(rf"-{re.escape(name)}-\d+$", obj.metadata.name) for name in set_names):
             return True
     by_uid = {kv.value.metadata.uid: kv.value for kv in plane.store.keys.values()}
     pending = [obj]
     while pending:
         each = pending.pop()
         owners = [owner.uid for owner in each.metadata.owner_references]
-        if isinstance(each, CustomResource) or any(uid in made for uid in owners):
+        if isinstance(each, CustomResource) or any(uid in created for uid in owners):
             return True
         pending += [by_uid.pop(uid) for uid in owners if uid in by_uid]
     return False

@@ -46,15 +46,16 @@ EMPTY_CLAIM_SECONDS = 20
 """Seconds after its creation in which a claim is taken to be empty."""
 
 _PROTECTION_FIELD = re.compile("(delet|terminat).*protect|prevent.*(delet|destr)", re.IGNORECASE)
+"""Matches the name of a spec field that turns on deletion protection."""
 
 
 def _no_names(plane: ControlPlane) -> NameSet:
     return frozenset()
 
 
-def _is_first_deletion(seen: ApiEvent) -> bool:
-    was_live = seen.before is not None and not is_deleting(seen.before)
-    return was_live and (seen.verb == "deleted" or is_deleting(seen.obj))
+def _is_first_deletion(event: ApiEvent) -> bool:
+    was_live = event.before is not None and not is_deleting(event.before)
+    return was_live and (event.verb == "deleted" or is_deleting(event.obj))
 
 
 @transition("served", source=CONTROLLER_FAQ_SOURCE, sees=(LeftAlone,))
@@ -62,8 +63,8 @@ def operator_requests_eventually_succeed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:
     """The API server does not reject a request of the operator forever."""
-    for seen in observed:
-        yield from seen.rejected
+    for event in observed:
+        yield from event.rejected
 
 
 # -- Edits and deleted children -------------------------------------------------------------------
@@ -71,15 +72,16 @@ def operator_requests_eventually_succeed(
 
 @ghost("served", start=_no_names, sees=(ApiEvent,))
 def deleted_by_users(
-    names: NameSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    names: NameSet, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> NameSet:
     """The objects that users have deleted, and that have not been created again."""
-    if seen.by == USER_CLIENT_NAME and _is_first_deletion(seen):
-        return names | {object_name(seen.obj)}
-    return names - {object_name(seen.obj)} if names and seen.verb == "created" else names
+    if event.by == USER_CLIENT_NAME and _is_first_deletion(event):
+        return names | {object_name(event.obj)}
+    return names - {object_name(event.obj)} if names and event.verb == "created" else names
 
 
 def _fresh_start_entries(observed: tuple[LeftAlone, ...]) -> StateEntries:
+    """Return the expectation from a run that starts with the edited resources, if any."""
     expected: Any = next((parse_json(each.fresh) for each in observed if each.fresh), [])
     return list(expected)
 
@@ -95,16 +97,17 @@ def operator_keeps_children_up_to_date(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    made: CreatedByUid,
+    created: CreatedByUid,
     deleted: NameSet,
     mocks: str,
 ) -> Iterator[str]:
     """After an edit, the operator's objects match what it creates for the edited resource."""
     if expected := _fresh_start_entries(observed):
-        found = final_state(after, made, {name for name, _ in expected}) + mock_entries(
+        found = final_state(after, created, {name for name, _ in expected}) + mock_entries(
             after, mocks
         )
         other_run = "a run that starts with the edited resource"
+        # The expected and the actual entries, both without the objects that users have deleted.
         kept = (
             [each for each in entries if each[0] not in deleted] for entries in (expected, found)
         )
@@ -136,13 +139,13 @@ def operator_recreates_deleted_children(
 
 @ghost("served", start=_no_names, sees=(ApiEvent,))
 def finalizers_of_the_operator(
-    names: NameSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    names: NameSet, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> NameSet:
     """The finalizers that the operator has added to any object, except those of Kubernetes."""
-    if seen.by != OPERATOR_CLIENT_NAME or not seen.obj.metadata.finalizers:
+    if event.by != OPERATOR_CLIENT_NAME or not event.obj.metadata.finalizers:
         return names
-    added = {*seen.obj.metadata.finalizers} - {
-        *(seen.before.metadata.finalizers if seen.before else ())
+    added = {*event.obj.metadata.finalizers} - {
+        *(event.before.metadata.finalizers if event.before else ())
     }
     return names | {each for each in added if not _KUBERNETES_FINALIZER.match(each)}
 
@@ -205,9 +208,13 @@ def _live_claim_consumer(plane: ControlPlane, key: str) -> str:
     """Return the name of a workload or pod that needs the claim and is not on its way out."""
     for workload in plane.stored_objects("StatefulSet"):
         meta, spec = workload.metadata, workload.spec
-        stems = [each["metadata"]["name"] for each in spec.volume_claim_templates]
+        templates = [each["metadata"]["name"] for each in spec.volume_claim_templates]
         ordinals = range(spec.start, spec.start + spec.replicas)
-        keys = (f"{meta.namespace}/{stem}-{meta.name}-{n}" for stem in stems for n in ordinals)
+        keys = (
+            f"{meta.namespace}/{template}-{meta.name}-{n}"
+            for template in templates
+            for n in ordinals
+        )
         if key in keys and not _is_self_or_owners_deleted(plane, workload):
             return object_name(workload)
     for workload in plane.stored_objects("Deployment"):
@@ -233,37 +240,39 @@ def _no_claims(plane: ControlPlane) -> FrozenMap[str, str]:
 
 @ghost("served", start=_no_claims, sees=(ApiEvent,))
 def claims_deleted_in_use(
-    users: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    consumers: FrozenMap[str, str], before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> FrozenMap[str, str]:
     """The claims that the operator has deleted, each with what has needed it ever since."""
     if (
-        seen.kind == "PersistentVolumeClaim"
-        and seen.by == OPERATOR_CLIENT_NAME
-        and _is_first_deletion(seen)
+        event.kind == "PersistentVolumeClaim"
+        and event.by == OPERATOR_CLIENT_NAME
+        and _is_first_deletion(event)
     ):
-        users = users.set(seen.key, "")
-    if not users:
-        return users
-    return FrozenMap({key: user for key in users if (user := _live_claim_consumer(after, key))})
+        consumers = consumers.set(event.key, "")
+    if not consumers:
+        return consumers
+    return FrozenMap(
+        {key: consumer for key in consumers if (consumer := _live_claim_consumer(after, key))}
+    )
 
 
 @ghost("served", start=_no_claims, sees=(ApiEvent,))
 def claims_since_the_last_request(
-    claims: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    claims: FrozenMap[str, str], before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> FrozenMap[str, str]:
     """The claims that are newer than any user request, so that none can have made them obsolete.
 
     Each is "created", or "deleted" if the operator has deleted it when it could hold data.
     """
-    if seen.by == USER_CLIENT_NAME:
+    if event.by == USER_CLIENT_NAME:
         return FrozenMap()
-    if seen.kind != "PersistentVolumeClaim":
+    if event.kind != "PersistentVolumeClaim":
         return claims
-    if seen.key not in claims:
-        return claims.set(seen.key, "created") if seen.verb == "created" else claims
-    has_data = after.clock - seen.obj.metadata.creation_timestamp >= EMPTY_CLAIM_SECONDS
-    is_lost = has_data and seen.by == OPERATOR_CLIENT_NAME and _is_first_deletion(seen)
-    return claims.set(seen.key, "deleted") if is_lost else claims
+    if event.key not in claims:
+        return claims.set(event.key, "created") if event.verb == "created" else claims
+    has_data = after.clock - event.obj.metadata.creation_timestamp >= EMPTY_CLAIM_SECONDS
+    is_lost = has_data and event.by == OPERATOR_CLIENT_NAME and _is_first_deletion(event)
+    return claims.set(event.key, "deleted") if is_lost else claims
 
 
 @transition(
@@ -277,20 +286,24 @@ def operator_never_deletes_claim_in_use(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    users: FrozenMap[str, str],
+    consumers: FrozenMap[str, str],
     recent: FrozenMap[str, str],
 ) -> Iterator[str]:
     """An operator does not delete a PersistentVolumeClaim that a workload goes on using."""
-    for key, user in users.items():
+    for key, consumer in consumers.items():
         yield attach_symptom(
-            f"the operator deleted PersistentVolumeClaim {key}, which {user} still needs; its "
+            f"the operator deleted PersistentVolumeClaim {key}, which {consumer} still needs; its "
             "data is lost once the pod stops",
             Symptom("deleted in use"),
         )
     for key, state in recent.items():
-        if state == "deleted" and key not in users and (user := _live_claim_consumer(after, key)):
+        if (
+            state == "deleted"
+            and key not in consumers
+            and (consumer := _live_claim_consumer(after, key))
+        ):
             yield attach_symptom(
                 f"the operator deleted PersistentVolumeClaim {key}, although no user asked for "
-                f"that; {user} needs it, and its data is lost",
+                f"that; {consumer} needs it, and its data is lost",
                 Symptom("deleted unasked"),
             )

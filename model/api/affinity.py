@@ -124,11 +124,11 @@ class Affinity:
     @property
     def preferred_pods(self) -> tuple[tuple[int, PodAffinityTerm], ...]:
         """The preferred inter-pod terms as (weight, term); anti-affinity weights are negative."""
-        near = () if self.pod_affinity is None else self.pod_affinity.preferred
-        away = () if self.pod_anti_affinity is None else self.pod_anti_affinity.preferred
+        affinity = () if self.pod_affinity is None else self.pod_affinity.preferred
+        anti_affinity = () if self.pod_anti_affinity is None else self.pod_anti_affinity.preferred
         return (
-            *((term.weight, term.pod_affinity_term) for term in near),
-            *((-term.weight, term.pod_affinity_term) for term in away),
+            *((term.weight, term.pod_affinity_term) for term in affinity),
+            *((-term.weight, term.pod_affinity_term) for term in anti_affinity),
         )
 
 
@@ -138,7 +138,10 @@ def namespace_selector_of(term: PodAffinityTerm) -> LabelSelector | None:
 
 
 def label_selector_in_field(carried: UntypedFields, field: str) -> LabelSelector | None:
-    """Return the label selector in an uninterpreted field, or None if the field is unset."""
+    """Return the label selector in an untyped field, or None if the field is unset.
+
+    ``carried`` holds an object's untyped fields as JSON, for example its ``rest``.
+    """
     if carried.get(field) is None:
         return None
     selector = nested_object(carried, field)

@@ -35,14 +35,14 @@ def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     if spec.max_replicas < 1:
         yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
     if spec.max_replicas < spec.min_replicas:
-        what = f"must be greater than or equal to minReplicas, {spec.min_replicas}"
-        yield Cause("spec.maxReplicas", INVALID, what)
+        message = f"must be greater than or equal to minReplicas, {spec.min_replicas}"
+        yield Cause("spec.maxReplicas", INVALID, message)
     for field in ("kind", "name"):
         if not getattr(spec.scale_target_ref, field):
             yield Cause(f"spec.scaleTargetRef.{field}", REQUIRED, "the field is missing")
     raw_spec: UntypedFields = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    for number, metric in enumerate_list_field(raw_spec, "metrics"):
-        yield from _validate_metric_spec(metric, f"spec.metrics[{number}]")
+    for index, metric in enumerate_list_field(raw_spec, "metrics"):
+        yield from _validate_metric_spec(metric, f"spec.metrics[{index}]")
     for field in ("scaleUp", "scaleDown"):
         rules = nested_object(raw_spec, "behavior", field)
         if rules:
@@ -60,69 +60,82 @@ METRIC_SOURCE_FIELDS = {
 
 
 def _validate_metric_spec(metric: UntypedFields, path: str) -> Causes:
+    """Validate a MetricSpec: only the source field that its ``type`` names may be set."""
     type = string_field(metric, "type")
-    given = [field for field in METRIC_SOURCE_FIELDS.values() if metric.get(field) is not None]
-    wanted = METRIC_SOURCE_FIELDS.get(type)
+    set_fields = [field for field in METRIC_SOURCE_FIELDS.values() if metric.get(field) is not None]
+    source_field = METRIC_SOURCE_FIELDS.get(type)
     if not type:
         yield Cause(f"{path}.type", REQUIRED, "must specify a metric source type")
-    if wanted is None:
-        what = f"expected one of {', '.join(METRIC_SOURCE_FIELDS)}, found {type!r}"
-        yield from [Cause(f"{path}.type", NOT_SUPPORTED, what)] * 2  # Kubernetes checks this twice
-    elif wanted not in given:
-        what = "must populate information for the given metric source"
-        yield Cause(f"{path}.{wanted}", REQUIRED, what)
-    for field in given if len(given) != 1 else ():
-        if field != wanted:
-            what = "must populate the given metric source only"
-            yield Cause(f"{path}.{field}", FORBIDDEN, what)
-    if given:
-        yield from _validate_metric_source(nested_object(metric, given[0]), f"{path}.{given[0]}")
+    if source_field is None:
+        message = f"expected one of {', '.join(METRIC_SOURCE_FIELDS)}, found {type!r}"
+        yield from [
+            Cause(f"{path}.type", NOT_SUPPORTED, message)
+        ] * 2  # Kubernetes checks this twice
+    elif source_field not in set_fields:
+        message = "must populate information for the given metric source"
+        yield Cause(f"{path}.{source_field}", REQUIRED, message)
+    for field in set_fields if len(set_fields) != 1 else ():
+        if field != source_field:
+            message = "must populate the given metric source only"
+            yield Cause(f"{path}.{field}", FORBIDDEN, message)
+    if set_fields:
+        yield from _validate_metric_source(
+            nested_object(metric, set_fields[0]), f"{path}.{set_fields[0]}"
+        )
 
 
 def _validate_metric_source(source: UntypedFields, path: str) -> Causes:
+    """Validate a metric's name and target.
+
+    The last part of ``path``, such as ``resource`` or ``pods``, gives the source type.
+    """
     is_resource = path.endswith(("resource", "Resource"))
     if is_resource and not string_field(source, "name"):
         yield Cause(f"{path}.name", REQUIRED, "must specify a resource name")
     elif not is_resource and not string_field(nested_object(source, "metric"), "name"):
         yield Cause(f"{path}.metric.name", REQUIRED, "must specify a metric name")
-    target, at = nested_object(source, "target"), f"{path}.target"
+    target, target_path = nested_object(source, "target"), f"{path}.target"
     type, utilization = string_field(target, "type"), target.get("averageUtilization")
     if not type:
-        yield Cause(f"{at}.type", REQUIRED, "must specify a metric target type")
+        yield Cause(f"{target_path}.type", REQUIRED, "must specify a metric target type")
     if type not in ("Utilization", "Value", "AverageValue"):
-        yield Cause(f"{at}.type", INVALID, "must be either Utilization, Value, or AverageValue")
+        yield Cause(
+            f"{target_path}.type", INVALID, "must be either Utilization, Value, or AverageValue"
+        )
     if utilization is not None and utilization < 1:
-        yield Cause(f"{at}.averageUtilization", INVALID, "must be greater than 0")
+        yield Cause(f"{target_path}.averageUtilization", INVALID, "must be greater than 0")
     for key in ("value", "averageValue"):
         if target.get(key) == "0" or string_field(target, key).startswith("-"):
-            yield Cause(f"{at}.{key}", INVALID, "must be greater than 0")
+            yield Cause(f"{target_path}.{key}", INVALID, "must be greater than 0")
     if path.endswith(".pods") and target.get("averageValue") is None:
-        yield Cause(f"{at}.averageValue", REQUIRED, "the field is missing")
+        yield Cause(f"{target_path}.averageValue", REQUIRED, "the field is missing")
     if not is_resource:
         return
     if utilization is None and target.get("averageValue") is None:
-        what = "must set either a target raw value or a target utilization"
-        yield Cause(f"{at}.averageUtilization", REQUIRED, what)
+        message = "must set either a target raw value or a target utilization"
+        yield Cause(f"{target_path}.averageUtilization", REQUIRED, message)
     elif utilization is not None and target.get("averageValue") is not None:
-        what = "may not set both a target raw value and a target utilization"
-        yield Cause(f"{at}.averageValue", FORBIDDEN, what)
+        message = "may not set both a target raw value and a target utilization"
+        yield Cause(f"{target_path}.averageValue", FORBIDDEN, message)
 
 
 def _validate_scaling_rules(rules: UntypedFields, path: str) -> Causes:
     """Validate the scaling rules for one direction (scaleUp or scaleDown)."""
-    window, choice = rules.get("stabilizationWindowSeconds"), rules.get("selectPolicy")
+    window, select_policy = rules.get("stabilizationWindowSeconds"), rules.get("selectPolicy")
     if window is not None and not 0 <= window <= 3600:
-        what = "must be greater than or equal to 0 and at most 3600"
-        yield Cause(f"{path}.stabilizationWindowSeconds", INVALID, what)
-    if choice is not None and choice not in ("Max", "Min", "Disabled"):
+        message = "must be greater than or equal to 0 and at most 3600"
+        yield Cause(f"{path}.stabilizationWindowSeconds", INVALID, message)
+    if select_policy is not None and select_policy not in ("Max", "Min", "Disabled"):
         yield Cause(f"{path}.selectPolicy", NOT_SUPPORTED, "expected Max, Min or Disabled")
     if not rules.get("policies"):
         yield Cause(f"{path}.policies", REQUIRED, "must specify at least one Policy")
-    for number, policy in enumerate_list_field(rules, "policies"):
-        at = f"{path}.policies[{number}]"
+    for index, policy in enumerate_list_field(rules, "policies"):
+        policy_path = f"{path}.policies[{index}]"
         if string_field(policy, "type") not in ("Pods", "Percent"):
-            yield Cause(f"{at}.type", NOT_SUPPORTED, "expected Pods or Percent")
+            yield Cause(f"{policy_path}.type", NOT_SUPPORTED, "expected Pods or Percent")
         if (policy.get("value") or 0) <= 0:
-            yield Cause(f"{at}.value", INVALID, "must be greater than zero")
+            yield Cause(f"{policy_path}.value", INVALID, "must be greater than zero")
         if not 1 <= (policy.get("periodSeconds") or 0) <= 1800:
-            yield Cause(f"{at}.periodSeconds", INVALID, "must be greater than 0, at most 1800")
+            yield Cause(
+                f"{policy_path}.periodSeconds", INVALID, "must be greater than 0, at most 1800"
+            )

@@ -58,27 +58,27 @@ def validate_job(obj: Job) -> Causes:
 
 
 def _validate_job_spec(spec: JobSpec, path: str) -> Causes:
-    carried, template = _untyped_spec_fields(spec), f"{path}.template"
+    untyped, template_path = _untyped_spec_fields(spec), f"{path}.template"
     yield from validate_non_negative(spec.parallelism, f"{path}.parallelism")
     yield from validate_non_negative(spec.completions, f"{path}.completions")
     yield from validate_non_negative(spec.backoff_limit, f"{path}.backoffLimit")
     for key in _NON_NEGATIVE_FIELDS:
-        yield from validate_non_negative(carried.get(key), f"{path}.{key}")
-    yield from validate_untyped_fields(carried, "batch/v1/JobSpec", path)
+        yield from validate_non_negative(untyped.get(key), f"{path}.{key}")
+    yield from validate_untyped_fields(untyped, "batch/v1/JobSpec", path)
     is_indexed = spec.is_indexed
     if is_indexed and spec.completions is None:
         yield Cause(f"{path}.completions", REQUIRED, "when completion mode is Indexed")
-    if carried.get("maxFailedIndexes") is not None and carried.get("backoffLimitPerIndex") is None:
-        what = "when maxFailedIndexes is specified"
-        yield Cause(f"{path}.backoffLimitPerIndex", REQUIRED, what)
+    if untyped.get("maxFailedIndexes") is not None and untyped.get("backoffLimitPerIndex") is None:
+        message = "when maxFailedIndexes is specified"
+        yield Cause(f"{path}.backoffLimitPerIndex", REQUIRED, message)
     for key in ("backoffLimitPerIndex", "maxFailedIndexes"):
-        if carried.get(key) is not None and spec.completion_mode == "NonIndexed":
+        if untyped.get(key) is not None and spec.completion_mode == "NonIndexed":
             yield Cause(f"{path}.{key}", INVALID, "requires indexed completion mode")
-    if carried.get("successPolicy") is not None and not is_indexed:
+    if untyped.get("successPolicy") is not None and not is_indexed:
         yield Cause(f"{path}.successPolicy", INVALID, "requires indexed completion mode")
-    elif carried.get("successPolicy") is not None:
+    elif untyped.get("successPolicy") is not None:
         yield from _validate_success_policy(
-            carried["successPolicy"], spec, f"{path}.successPolicy.rules"
+            untyped["successPolicy"], spec, f"{path}.successPolicy.rules"
         )
     if (
         is_indexed
@@ -87,22 +87,22 @@ def _validate_job_spec(spec: JobSpec, path: str) -> Causes:
         and spec.max_failed_indexes is not None
     ):
         yield Cause(f"{path}.maxFailedIndexes", INVALID, "must not be more than completions")
-    manager = carried.get("managedBy")
+    manager = untyped.get("managedBy")
     if manager is not None and ("/" not in str(manager) or qualified_name_error(str(manager))):
-        what = f"must be a domain-prefixed path, found {manager!r}"
-        yield Cause(f"{path}.managedBy", INVALID, what)
+        message = f"must be a domain-prefixed path, found {manager!r}"
+        yield Cause(f"{path}.managedBy", INVALID, message)
     yield from _validate_pod_failure_policy(
-        nested_object(carried, "podFailurePolicy"), spec, f"{path}.podFailurePolicy"
+        nested_object(untyped, "podFailurePolicy"), spec, f"{path}.podFailurePolicy"
     )
-    yield from validate_pod_template(spec.template, template)
+    yield from validate_pod_template(spec.template, template_path)
     policy = spec.template.spec.restart_policy
     if policy not in ("OnFailure", "Never"):
-        what = f"expected OnFailure or Never, found {policy!r}"
+        message = f"expected OnFailure or Never, found {policy!r}"
         reason = REQUIRED if policy == "Always" else NOT_SUPPORTED
-        yield Cause(f"{template}.spec.restartPolicy", reason, what)
-    elif carried.get("podFailurePolicy") and policy != "Never":
-        what = 'only "Never" is supported when podFailurePolicy is specified'
-        yield Cause(f"{template}.spec.restartPolicy", INVALID, what)
+        yield Cause(f"{template_path}.spec.restartPolicy", reason, message)
+    elif untyped.get("podFailurePolicy") and policy != "Never":
+        message = 'only "Never" is supported when podFailurePolicy is specified'
+        yield Cause(f"{template_path}.spec.restartPolicy", INVALID, message)
 
 
 _FAILURE_POLICY_ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
@@ -129,80 +129,94 @@ def _validate_success_policy(policy: UntypedFields, spec: JobSpec, path: str) ->
 
 def _validate_succeeded_indexes(rule: UntypedFields, completions: int, path: str) -> Causes:
     """Validate ascending intervals such as ``0,2-4``, which must be below ``completions``."""
-    text, at, last, total = (
+    text, field_path, last_index, index_count = (
         string_field(rule, "succeededIndexes"),
         f"{path}.succeededIndexes",
         -1,
         0,
     )
     for interval in text.split(",") if text else ():
-        ends = [int(e) if e.isdecimal() and len(e) < 10 else -1 for e in interval.split("-")]
-        if len(ends) > 2 or not last < ends[0] or (len(ends) == 2 and ends[0] >= ends[1]):
-            yield Cause(at, INVALID, f"expected ascending indexes such as 0,2-4, found {text!r}")
+        # A malformed or overlong number becomes -1, which fails the order check below.
+        bounds = [int(e) if e.isdecimal() and len(e) < 10 else -1 for e in interval.split("-")]
+        if (
+            len(bounds) > 2
+            or not last_index < bounds[0]
+            or (len(bounds) == 2 and bounds[0] >= bounds[1])
+        ):
+            yield Cause(
+                field_path, INVALID, f"expected ascending indexes such as 0,2-4, found {text!r}"
+            )
             return
-        if ends[-1] >= completions:
-            yield Cause(at, INVALID, f"too large index: {ends[-1]} is not below spec.completions")
+        if bounds[-1] >= completions:
+            yield Cause(
+                field_path, INVALID, f"too large index: {bounds[-1]} is not below spec.completions"
+            )
             return
-        last, total = ends[-1], total + ends[-1] - ends[0] + 1
-    if total < rule.get("succeededCount", 0):
-        what = "must be at most the number of indexes in succeededIndexes"
-        yield Cause(f"{path}.succeededCount", INVALID, what)
+        last_index, index_count = bounds[-1], index_count + bounds[-1] - bounds[0] + 1
+    if index_count < rule.get("succeededCount", 0):
+        message = "must be at most the number of indexes in succeededIndexes"
+        yield Cause(f"{path}.succeededCount", INVALID, message)
 
 
 def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str) -> Causes:
     """Validate a Job's pod failure policy."""
     pod = spec.template.spec
-    names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))
+    # None is allowed: a rule without a containerName applies to every container.
+    container_names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))
     for number, rule in enumerate_list_field(policy, "rules"):
-        at, codes = f"{path}.rules[{number}]", nested_object(rule, "onExitCodes")
+        rule_path, codes = f"{path}.rules[{number}]", nested_object(rule, "onExitCodes")
         action = string_field(rule, "action")
         if action and action not in _FAILURE_POLICY_ACTIONS:
-            what = f"expected one of {', '.join(_FAILURE_POLICY_ACTIONS)}, found {action!r}"
-            yield Cause(f"{at}.action", NOT_SUPPORTED, what)
+            message = f"expected one of {', '.join(_FAILURE_POLICY_ACTIONS)}, found {action!r}"
+            yield Cause(f"{rule_path}.action", NOT_SUPPORTED, message)
         has_codes = rule.get("onExitCodes") is not None
         if has_codes == bool(rule.get("onPodConditions")):
-            what = "specifying one of OnExitCodes and OnPodConditions is required"
-            yield Cause(at, INVALID, what)
+            message = "specifying one of OnExitCodes and OnPodConditions is required"
+            yield Cause(rule_path, INVALID, message)
         yield from validate_one_of(
-            codes.get("operator") or None, ("In", "NotIn"), f"{at}.onExitCodes.operator"
+            codes.get("operator") or None, ("In", "NotIn"), f"{rule_path}.onExitCodes.operator"
         )
         if has_codes and not codes.get("operator"):
-            yield Cause(f"{at}.onExitCodes.operator", REQUIRED, "expected In or NotIn")
-        if codes.get("containerName") not in names:
-            yield Cause(f"{at}.onExitCodes.containerName", INVALID, "the pod has no such container")
+            yield Cause(f"{rule_path}.onExitCodes.operator", REQUIRED, "expected In or NotIn")
+        if codes.get("containerName") not in container_names:
+            yield Cause(
+                f"{rule_path}.onExitCodes.containerName", INVALID, "the pod has no such container"
+            )
         values = codes.get("values") or ()
         if has_codes and not 1 <= len(values) <= 255:
-            yield Cause(f"{at}.onExitCodes.values", INVALID, "must have between 1 and 255 values")
+            yield Cause(
+                f"{rule_path}.onExitCodes.values", INVALID, "must have between 1 and 255 values"
+            )
         if list(values) != sorted(values):
-            yield Cause(f"{at}.onExitCodes.values", INVALID, "must be in ascending order")
-        for place, value in enumerate(values):
-            if value in values[:place]:
-                yield Cause(f"{at}.onExitCodes.values[{place}]", DUPLICATE, "is given twice")
+            yield Cause(f"{rule_path}.onExitCodes.values", INVALID, "must be in ascending order")
+        for index, value in enumerate(values):
+            if value in values[:index]:
+                yield Cause(f"{rule_path}.onExitCodes.values[{index}]", DUPLICATE, "is given twice")
             if value == 0 and string_field(codes, "operator") == "In":
-                where = f"{at}.onExitCodes.values[{place}]"
-                yield Cause(where, INVALID, "must not be 0 for the In operator")
+                value_path = f"{rule_path}.onExitCodes.values[{index}]"
+                yield Cause(value_path, INVALID, "must not be 0 for the In operator")
 
 
 def validate_cron_job(obj: CronJob) -> Causes:
     """Validate a CronJob."""
-    spec, carried = obj.spec, _untyped_spec_fields(obj.spec)
+    spec, untyped = obj.spec, _untyped_spec_fields(obj.spec)
     if not spec.schedule:
         yield Cause("spec.schedule", REQUIRED, "the field is missing")
-    elif (why := cron_schedule_error(spec.schedule)) is not None:
-        yield Cause("spec.schedule", INVALID, why)
+    elif (error := cron_schedule_error(spec.schedule)) is not None:
+        yield Cause("spec.schedule", INVALID, error)
     for key in ("startingDeadlineSeconds", "successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
-        yield from validate_non_negative(carried.get(key), f"spec.{key}")
-    zone = carried.get("timeZone")
+        yield from validate_non_negative(untyped.get(key), f"spec.{key}")
+    zone = untyped.get("timeZone")
     if zone in ("", "Local"):
-        what = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"
-        yield Cause("spec.timeZone", INVALID, what)
-    yield from validate_untyped_fields(carried, "batch/v1/CronJobSpec", "spec")
-    job_spec, at = spec.job_template.spec, "spec.jobTemplate.spec"
-    yield from _validate_job_spec(job_spec, at)
+        message = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"
+        yield Cause("spec.timeZone", INVALID, message)
+    yield from validate_untyped_fields(untyped, "batch/v1/CronJobSpec", "spec")
+    job_spec, job_path = spec.job_template.spec, "spec.jobTemplate.spec"
+    yield from _validate_job_spec(job_spec, job_path)
     if job_spec.selector is not None:
-        yield Cause(f"{at}.selector", INVALID, "`selector` will be auto-generated")
+        yield Cause(f"{job_path}.selector", INVALID, "`selector` will be auto-generated")
     if job_spec.rest.get("manualSelector") is True:
-        yield Cause(f"{at}.manualSelector", NOT_SUPPORTED, "must be false or unset")
+        yield Cause(f"{job_path}.manualSelector", NOT_SUPPORTED, "must be false or unset")
 
 
 # -- changes --------------------------------------------------------------------------------------
@@ -218,19 +232,19 @@ _IMMUTABLE_JOB_FIELDS = (
 
 def validate_job_spec_update(old: Job, new: Job) -> Causes:
     """Validate that an update leaves a Job's immutable fields alone (``ValidateJobSpecUpdate``)."""
-    old_spec, new_spec, what = old.spec, new.spec, "field is immutable"
+    old_spec, new_spec, message = old.spec, new.spec, "field is immutable"
     if old_spec.completions != new_spec.completions and not _is_elastic_indexed_job(new_spec):
-        yield Cause("spec.completions", INVALID, what)
+        yield Cause("spec.completions", INVALID, message)
     if old_spec.selector != new_spec.selector:
-        yield Cause("spec.selector", INVALID, what)
+        yield Cause("spec.selector", INVALID, message)
     if old_spec.template != new_spec.template and not _is_scheduling_only_update(
         old, new_spec.template
     ):
-        yield Cause("spec.template", INVALID, what)
+        yield Cause("spec.template", INVALID, message)
     before, after = _untyped_spec_fields(old_spec), _untyped_spec_fields(new_spec)
     for key in _IMMUTABLE_JOB_FIELDS:
         if before.get(key) != after.get(key):
-            yield Cause(f"spec.{key}", INVALID, what)
+            yield Cause(f"spec.{key}", INVALID, message)
 
 
 def _is_elastic_indexed_job(spec: JobSpec) -> bool:
@@ -255,7 +269,8 @@ def _is_scheduling_only_update(old: Job, new_template: PodTemplate) -> bool:
     before, after = (each.spec.affinity or Affinity() for each in (old_template, new_template))
     if evolve(before, node_affinity=after.node_affinity) != after:
         return False
-    placed = evolve(
+    # Copy the mutable fields into the old template; any other change then shows as a difference.
+    updated_spec = evolve(
         old_template.spec,
         node_selector=new_template.spec.node_selector,
         tolerations=new_template.spec.tolerations,
@@ -266,4 +281,4 @@ def _is_scheduling_only_update(old: Job, new_template: PodTemplate) -> bool:
         labels=new_template.metadata.labels,
         annotations=new_template.metadata.annotations,
     )
-    return evolve(old_template, metadata=metadata, spec=placed) == new_template
+    return evolve(old_template, metadata=metadata, spec=updated_spec) == new_template

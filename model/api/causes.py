@@ -73,9 +73,9 @@ def describe_json_value(value: Any) -> str:
 
 def close_matches(word: str, known: Iterable[str]) -> tuple[str, ...]:
     """Return up to three known words that are close to this one, closest first."""
-    lower = {each.lower(): each for each in known}
-    close = get_close_matches(word[:100].lower(), sorted(lower), n=3, cutoff=0.6)
-    return tuple(lower[each] for each in close)
+    by_lowercase = {each.lower(): each for each in known}
+    close = get_close_matches(word[:100].lower(), sorted(by_lowercase), n=3, cutoff=0.6)
+    return tuple(by_lowercase[each] for each in close)
 
 
 def did_you_mean(word: str, known: Iterable[str]) -> str:

@@ -2,9 +2,13 @@
 
 ``decode`` raises :class:`Undecodable` with the field path, the Kubernetes reason and the expected
 form. It checks only types; ``schema`` and ``validation`` check for unknown, out-of-range and
-required fields. ``encode(decode(data)) == data`` for all data that decodes, and
-``decode(encode(obj)) == obj`` for all objects. If a field changes after decoding, its original
-spelling (kept in ``rest``) is ignored.
+required fields.
+
+``encode(decode(data)) == data`` for all data that decodes, and ``decode(encode(obj)) == obj`` for
+all objects. For this, each object has a ``rest`` mapping. It holds the JSON fields that have no
+attribute, and the original spelling of any field that would encode differently: ``1000m`` for
+``1``, an explicit null, or ``ABSENT`` for an omitted default. If a field changes after decoding,
+its original spelling is ignored.
 """
 
 from __future__ import annotations
@@ -97,28 +101,30 @@ def field_codecs(cls: Hashable) -> tuple[FieldCodec, ...]:
     """Return a :class:`FieldCodec` for each field of the class except ``rest``."""
     assert isinstance(cls, type)
     hints = typing.get_type_hints(cls)
-    slots = []
+    codecs = []
     for attribute in attrs.fields(cls):
         if attribute.name == "rest":
             continue
-        how = json_mapping_of(attribute)
-        decode, encode, plain = _codec_for_type(hints[attribute.name], how)
-        absent = _attribute_default(attribute) if how.absent is Sentinel.DEFAULT else how.absent
-        implied = how.absent is Sentinel.DEFAULT and not _is_empty(absent)
-        written = implied if how.written is None else how.written
-        slots.append(
+        mapping = json_mapping_of(attribute)
+        decode, encode, plain = _codec_for_type(hints[attribute.name], mapping)
+        absent = (
+            _attribute_default(attribute) if mapping.absent is Sentinel.DEFAULT else mapping.absent
+        )
+        has_nonempty_default = mapping.absent is Sentinel.DEFAULT and not _is_empty(absent)
+        written = has_nonempty_default if mapping.written is None else mapping.written
+        codecs.append(
             FieldCodec(
                 attribute.name,
-                how.key or to_camel_case(attribute.name),
+                mapping.key or to_camel_case(attribute.name),
                 decode,
                 encode,
                 absent,
                 written,
                 plain,
-                how.filled,
+                mapping.filled,
             )
         )
-    return tuple(slots)
+    return tuple(codecs)
 
 
 def _attribute_default(attribute: attrs.Attribute[Any]) -> Any:
@@ -142,23 +148,26 @@ def decode(cls: type[T], data: Any, path: str = "") -> T:
     any_cls: Any = cls
     values: dict[str, Any] = {}
     rest: dict[str, Any] = {}
-    known = set()
-    for slot in field_codecs(any_cls):
-        known.add(slot.key)
-        given = data.get(slot.key, ABSENT)
-        if given is ABSENT or given is None:
-            if slot.absent is attrs.NOTHING:
-                raise Undecodable(join_field_path(path, slot.key), REQUIRED, "the field is missing")
-            values[slot.name] = slot.absent
-            if given is None or slot.written:
-                rest[slot.key] = given
+    typed_keys = set()
+    for codec in field_codecs(any_cls):
+        typed_keys.add(codec.key)
+        raw = data.get(codec.key, ABSENT)
+        if raw is ABSENT or raw is None:
+            if codec.absent is attrs.NOTHING:
+                raise Undecodable(
+                    join_field_path(path, codec.key), REQUIRED, "the field is missing"
+                )
+            values[codec.name] = codec.absent
+            if raw is None or codec.written:
+                rest[codec.key] = raw
             continue
-        value = values[slot.name] = slot.decode(given, join_field_path(path, slot.key))
-        spelled_out = value == slot.absent and not slot.written
-        if spelled_out or (slot.plain and not same_json(slot.encode(value, False), given)):
-            rest[slot.key] = freeze(given)
-    rest.update((key, freeze(item)) for key, item in data.items() if key not in known)
+        value = values[codec.name] = codec.decode(raw, join_field_path(path, codec.key))
+        is_explicit_default = value == codec.absent and not codec.written
+        if is_explicit_default or (codec.plain and not same_json(codec.encode(value, False), raw)):
+            rest[codec.key] = freeze(raw)
+    rest.update((key, freeze(item)) for key, item in data.items() if key not in typed_keys)
     obj: T = any_cls(**values, rest=FrozenMap(rest) if rest else NO_UNTYPED_FIELDS)
+    # Encoding adds the implied defaults, so record only where the data differs from them.
     for key, item in implied_defaults_of(obj).items():
         if key not in rest:
             rest[key] = ABSENT
@@ -193,17 +202,17 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     if not terse:
         out.update((key, thaw(item)) for key, item in implied_defaults_of(value).items())
     rest: UntypedFields = value.rest
-    known = set()
-    for slot in field_codecs(value.__class__):
-        known.add(slot.key)
-        current = getattr(value, slot.name)
-        if slot.key in rest and _spelling_matches_value(slot, rest[slot.key], current):
-            if rest[slot.key] is not ABSENT:
-                out[slot.key] = thaw(rest[slot.key])
-        elif (slot.written and not (terse and slot.filled)) or current != slot.absent:
-            out[slot.key] = slot.encode(current, terse)
+    typed_keys = set()
+    for codec in field_codecs(value.__class__):
+        typed_keys.add(codec.key)
+        current = getattr(value, codec.name)
+        if codec.key in rest and _spelling_matches_value(codec, rest[codec.key], current):
+            if rest[codec.key] is not ABSENT:
+                out[codec.key] = thaw(rest[codec.key])
+        elif (codec.written and not (terse and codec.filled)) or current != codec.absent:
+            out[codec.key] = codec.encode(current, terse)
     for key, item in rest.items():
-        if key in known:
+        if key in typed_keys:
             continue
         if item is ABSENT:
             out.pop(key, None)
@@ -212,30 +221,30 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     return out
 
 
-def _spelling_matches_value(slot: FieldCodec, original: Any, value: Any) -> bool:
+def _spelling_matches_value(codec: FieldCodec, original: Any, value: Any) -> bool:
     """Return whether a field's original JSON spelling still decodes to its current value."""
     if original is ABSENT or original is None:
-        return bool(value == slot.absent)
-    return bool(slot.decode(thaw(original), slot.key) == value)
+        return bool(value == codec.absent)
+    return bool(codec.decode(thaw(original), codec.key) == value)
 
 
 def without_stale_spellings(value: T) -> T:
     """Return the value without the original spelling of its own fields that have since changed."""
     rest: UntypedFields = getattr(value, "rest", NO_UNTYPED_FIELDS)
-    kind: type = type(value)
-    for slot in field_codecs(kind) if rest else ():
-        if slot.key in rest and not _spelling_matches_value(
-            slot, rest[slot.key], getattr(value, slot.name)
+    cls: type = type(value)
+    for codec in field_codecs(cls) if rest else ():
+        if codec.key in rest and not _spelling_matches_value(
+            codec, rest[codec.key], getattr(value, codec.name)
         ):
-            rest = rest.discard(slot.key)
+            rest = rest.discard(codec.key)
             value = evolve(value, rest=rest or NO_UNTYPED_FIELDS)
     return value
 
 
 @cache
-def _nested_struct_fields(of: Hashable) -> tuple[str, ...]:
+def _nested_struct_fields(cls: Hashable) -> tuple[str, ...]:
     """Return the names of the class's fields whose values have their own ``rest``."""
-    return tuple(slot.name for slot in field_codecs(of) if not slot.plain)
+    return tuple(codec.name for codec in field_codecs(cls) if not codec.plain)
 
 
 def with_explicit_defaults(value: Any) -> Any:
@@ -261,7 +270,10 @@ def with_explicit_defaults(value: Any) -> Any:
 
 @memoize_recent_calls(256)
 def _items_with_explicit_defaults(values: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Fill a list, such as the containers that all the pods of a template share."""
+    """Apply ``with_explicit_defaults`` to each item of a list.
+
+    Cached, because all the pods of a template share lists such as the containers.
+    """
     items = tuple(map(with_explicit_defaults, values))
     return values if all(map(is_, items, values)) else items
 
@@ -272,45 +284,48 @@ def _rest_after_defaulting(value: Any) -> dict[str, Any]:
     for key, item in value.rest.items():
         if item is ABSENT or item is None:
             del kept[key]
-    for slot in field_codecs(value.__class__):
-        original = value.rest.get(slot.key, ABSENT)
-        if not slot.filled and slot.key in value.rest:
-            kept[slot.key] = original
-        if slot.key in kept and not _spelling_matches_value(
-            slot, original, getattr(value, slot.name)
+    for codec in field_codecs(value.__class__):
+        original = value.rest.get(codec.key, ABSENT)
+        # The API server does not add this field, so it stays omitted or null.
+        if not codec.filled and codec.key in value.rest:
+            kept[codec.key] = original
+        if codec.key in kept and not _spelling_matches_value(
+            codec, original, getattr(value, codec.name)
         ):
-            del kept[slot.key]
-        elif slot.encode is _encode_quantities and kept.get(slot.key):
-            spelled = {name: canonical_quantity(amount) for name, amount in thaw(original).items()}
-            kept[slot.key] = FrozenMap(spelled)
-            if spelled == _encode_quantities(getattr(value, slot.name), False):
-                del kept[slot.key]
+            del kept[codec.key]
+        elif codec.encode is _encode_quantities and kept.get(codec.key):
+            canonical = {
+                name: canonical_quantity(amount) for name, amount in thaw(original).items()
+            }
+            kept[codec.key] = FrozenMap(canonical)
+            if canonical == _encode_quantities(getattr(value, codec.name), False):
+                del kept[codec.key]
     return kept
 
 
 # -- codecs by type annotation ------------------------------------------------------------------
 
 
-def _codec_for_type(hint: Any, how: JsonMapping) -> tuple[Decoder, Encoder, bool]:
+def _codec_for_type(hint: Any, mapping: JsonMapping) -> tuple[Decoder, Encoder, bool]:
     """Return (decoder, encoder, whether the value has no ``rest``) for a type annotation."""
-    if how.format:
-        return (*_CODECS_BY_FORMAT[how.format], True)
+    if mapping.format:
+        return (*_CODECS_BY_FORMAT[mapping.format], True)
     hint = unwrap_newtype(hint)
-    origin, inner = typing.get_origin(hint), typing.get_args(hint)
+    origin, type_args = typing.get_origin(hint), typing.get_args(hint)
     if origin in (typing.Union, types.UnionType):
-        members = [unwrap_newtype(each) for each in inner if each is not type(None)]
+        members = [unwrap_newtype(each) for each in type_args if each is not type(None)]
         if len(members) == 1:
-            return _codec_for_type(members[0], how)
+            return _codec_for_type(members[0], mapping)
         return _scalar_decoder(*members), _encode_identity, True
     if origin is tuple:
-        read, write, plain = _codec_for_type(inner[0], JsonMapping())
+        read, write, plain = _codec_for_type(type_args[0], JsonMapping())
         return (
             _list_decoder(read),
             lambda value, terse: [write(item, terse) for item in value],
             plain,
         )
     if origin is FrozenMap:
-        read, write, plain = _codec_for_type(inner[1], JsonMapping())
+        read, write, plain = _codec_for_type(type_args[1], JsonMapping())
         return (
             _map_decoder(read),
             lambda value, terse: {k: write(v, terse) for k, v in value.items()},
@@ -330,12 +345,12 @@ def _encode_identity(value: Any, terse: bool) -> Any:
 _TYPE_DESCRIPTIONS = {str: "a string", int: "a whole number", bool: "true or false"}
 
 
-def _scalar_decoder(*kinds: Any) -> Decoder:
-    names = " or ".join(_TYPE_DESCRIPTIONS[kind] for kind in kinds)
+def _scalar_decoder(*allowed_types: Any) -> Decoder:
+    names = " or ".join(_TYPE_DESCRIPTIONS[kind] for kind in allowed_types)
 
     def read(data: Any, path: str) -> Any:
-        if type(data) not in kinds:
-            hint = "; quote it" if kinds == (str,) and isinstance(data, int | float) else ""
+        if type(data) not in allowed_types:
+            hint = "; quote it" if allowed_types == (str,) and isinstance(data, int | float) else ""
             raise Undecodable(
                 path, TYPE_INVALID, f"expected {names}, found {describe_json_value(data)}{hint}"
             )
@@ -384,17 +399,17 @@ def _decode_quantities(data: Any, path: str) -> FrozenMap[str, int]:
         raise Undecodable(
             path, TYPE_INVALID, f"expected an object, found {describe_json_value(data)}"
         )
-    found = {}
+    quantities = {}
     for name, amount in data.items():
-        at = join_field_path(path, name)
+        field_path = join_field_path(path, name)
         if type(amount) not in (int, float, str):
-            what = f"expected a quantity like 500m or 1Gi, found {describe_json_value(amount)}"
-            raise Undecodable(at, TYPE_INVALID, what)
+            message = f"expected a quantity like 500m or 1Gi, found {describe_json_value(amount)}"
+            raise Undecodable(field_path, TYPE_INVALID, message)
         try:
-            found[name] = parse_resource_quantity(name, str(amount))
+            quantities[name] = parse_resource_quantity(name, str(amount))
         except NotAQuantity as error:
-            raise Undecodable(at, INVALID, str(error)) from None
-    return FrozenMap(found)
+            raise Undecodable(field_path, INVALID, str(error)) from None
+    return FrozenMap(quantities)
 
 
 def _encode_quantities(value: FrozenMap[str, int], terse: bool) -> dict[str, str]:
@@ -422,13 +437,13 @@ def uninterpreted_field_paths(value: Any, path: str = "") -> Iterator[str]:
             yield from uninterpreted_field_paths(item, path)
     if not attrs.has(type(value)) or not hasattr(value, "rest"):
         return
-    slots = field_codecs(value.__class__)
-    known = {slot.key for slot in slots}
+    codecs = field_codecs(value.__class__)
+    typed_keys = {codec.key for codec in codecs}
     for key, item in value.rest.items():
-        if key not in known and item is not ABSENT:
+        if key not in typed_keys and item is not ABSENT:
             yield join_field_path(path, key)
-    for slot in slots:
-        if not slot.plain:
+    for codec in codecs:
+        if not codec.plain:
             yield from uninterpreted_field_paths(
-                getattr(value, slot.name), join_field_path(path, slot.key)
+                getattr(value, codec.name), join_field_path(path, codec.key)
             )

@@ -1,7 +1,8 @@
 """Container status types: the per-container state that the kubelet reports for a pod.
 
 Models ``ContainerStatus`` and ``ContainerState`` (core/v1 ``types.go``). Times are seconds on the
-kubelet's clock.
+kubelet's clock. In each class, ``rest`` holds the JSON fields that have no attribute, and
+``IMPLIED`` their defaults (see ``json_mapping``).
 """
 
 from __future__ import annotations

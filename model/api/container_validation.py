@@ -36,8 +36,8 @@ def validate_container(
     """
     if not container.name:
         yield Cause(f"{path}.name", REQUIRED, "the field is missing")
-    elif (why := dns_label_error(container.name)) is not None:
-        yield Cause(f"{path}.name", INVALID, f"{container.name!r}: {why}")
+    elif (error := dns_label_error(container.name)) is not None:
+        yield Cause(f"{path}.name", INVALID, f"{container.name!r}: {error}")
     if not container.image:
         yield Cause(f"{path}.image", REQUIRED, "the field is missing")
     yield from _validate_container_ports(container.ports, f"{path}.ports")
@@ -66,30 +66,30 @@ def _probes_by_field(container: Container) -> tuple[tuple[str, Probe | None], ..
 
 def _forbid_probes_and_hooks(container: Container, path: str) -> Causes:
     """Reject probes and lifecycle hooks on an init container that is not a sidecar."""
-    given = [name for name, probe in _probes_by_field(container) if probe is not None]
-    given += [name for name in ("lifecycle", "startupProbe") if container.rest.get(name)]
-    for name in given:
-        what = "may not be set for init containers without restartPolicy=Always"
-        yield Cause(f"{path}.{name}", FORBIDDEN, what)
+    set_fields = [name for name, probe in _probes_by_field(container) if probe is not None]
+    set_fields += [name for name in ("lifecycle", "startupProbe") if container.rest.get(name)]
+    for name in set_fields:
+        message = "may not be set for init containers without restartPolicy=Always"
+        yield Cause(f"{path}.{name}", FORBIDDEN, message)
 
 
 def _validate_container_ports(ports: tuple[ContainerPort, ...], path: str) -> Causes:
     names: set[str] = set()
     for number, port in enumerate(ports):
-        at = f"{path}[{number}]"
-        if port.name and (why := port_name_error(port.name)) is not None:
-            yield Cause(f"{at}.name", INVALID, f"{port.name!r}: {why}")
+        port_path = f"{path}[{number}]"
+        if port.name and (error := port_name_error(port.name)) is not None:
+            yield Cause(f"{port_path}.name", INVALID, f"{port.name!r}: {error}")
         elif port.name and port.name in names:
-            yield Cause(f"{at}.name", DUPLICATE, f"the name {port.name!r} is given twice")
+            yield Cause(f"{port_path}.name", DUPLICATE, f"the name {port.name!r} is given twice")
         names.add(port.name)
         if not port.container_port:
-            yield Cause(f"{at}.containerPort", REQUIRED, "the field is missing")
+            yield Cause(f"{port_path}.containerPort", REQUIRED, "the field is missing")
         else:
-            yield from validate_port_number(port.container_port, f"{at}.containerPort")
+            yield from validate_port_number(port.container_port, f"{port_path}.containerPort")
         if port.host_port:
-            yield from validate_port_number(port.host_port, f"{at}.hostPort")
+            yield from validate_port_number(port.host_port, f"{port_path}.hostPort")
         yield from validate_schema_enum(
-            port.protocol, "core/v1/ContainerPort", "protocol", f"{at}.protocol"
+            port.protocol, "core/v1/ContainerPort", "protocol", f"{port_path}.protocol"
         )
 
 
@@ -104,15 +104,15 @@ def _validate_volume_mounts(
 ) -> Causes:
     mount_paths: set[str] = set()
     for number, mount in enumerate_list_field(container.rest, "volumeMounts"):
-        at, name, mount_path = (
+        field_path, name, mount_path = (
             f"{path}[{number}]",
             string_field(mount, "name"),
             string_field(mount, "mountPath"),
         )
         if volumes is not None and name not in volumes:
-            yield Cause(f"{at}.name", NOT_FOUND, f"the pod has no volume {name!r}")
+            yield Cause(f"{field_path}.name", NOT_FOUND, f"the pod has no volume {name!r}")
         if mount_path in mount_paths:
-            yield Cause(f"{at}.mountPath", INVALID, f"{mount_path!r}: must be unique")
+            yield Cause(f"{field_path}.mountPath", INVALID, f"{mount_path!r}: must be unique")
         mount_paths.add(mount_path)
 
 
@@ -129,8 +129,8 @@ def _validate_probe(probe: Probe, path: str, *, live: bool) -> Causes:
     if grace is not None and live and grace < 1:
         yield Cause(f"{path}.terminationGracePeriodSeconds", INVALID, "must be greater than 0")
     elif grace is not None and not live:
-        what = "must not be set for readinessProbes"
-        yield Cause(f"{path}.terminationGracePeriodSeconds", INVALID, what)
+        message = "must not be set for readinessProbes"
+        yield Cause(f"{path}.terminationGracePeriodSeconds", INVALID, message)
     if live and probe.success_threshold != 1:
         yield Cause(f"{path}.successThreshold", INVALID, "must be 1")
 
@@ -144,24 +144,25 @@ def _validate_resources(container: Container, path: str) -> Causes:
         for name, amount in amounts.items():
             yield from validate_container_resource(name, amount, f"{path}.{field}[{name}]")
         for name, raw_amount in nested_object(container.resources.rest, field).items():
+            # An extended resource (one with a domain) must be a whole number.
             if "/" in name and parse_quantity(str(raw_amount), 1000) % 1000:
                 yield Cause(f"{path}.{field}[{name}]", INVALID, f"{raw_amount}: must be an integer")
     for name, amount in requests.items():
         limit = limits.get(name)
         if limit is None:
             if not may_be_overcommitted(name):
-                what = f"Limit must be set for non overcommitable resources, as {name} is"
-                yield Cause(f"{path}.limits", REQUIRED, what)
+                message = f"Limit must be set for non overcommitable resources, as {name} is"
+                yield Cause(f"{path}.limits", REQUIRED, message)
         elif amount < limit and not may_be_overcommitted(name):
-            what = f"must be equal to {name} limit of {format_resource_quantity(name, limit)}"
-            yield Cause(f"{path}.requests", INVALID, what)
+            message = f"must be equal to {name} limit of {format_resource_quantity(name, limit)}"
+            yield Cause(f"{path}.requests", INVALID, message)
         elif amount > limit:
             request_text, limit_text = (
                 format_resource_quantity(name, amount),
                 format_resource_quantity(name, limit),
             )
-            what = f"requests more {name} ({request_text}) than its limit of {limit_text}"
-            yield Cause(f"{path}.requests", INVALID, what)
+            message = f"requests more {name} ({request_text}) than its limit of {limit_text}"
+            yield Cause(f"{path}.requests", INVALID, message)
     names = {*limits, *requests}
     if any(map(_is_huge_page_resource, names)) and not names & {"cpu", "memory"}:
         yield Cause(path, FORBIDDEN, "HugePages require cpu or memory")
@@ -173,8 +174,8 @@ STANDARD_CONTAINER_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 
 def validate_container_resource(name: str, amount: int, path: str) -> Causes:
     """Validate the name and the amount of a container resource."""
-    if (why := qualified_name_error(name)) is not None:
-        yield Cause(path, INVALID, f"{name!r}: {why}")
+    if (error := qualified_name_error(name)) is not None:
+        yield Cause(path, INVALID, f"{name!r}: {error}")
     elif (
         "/" not in name
         and name not in STANDARD_CONTAINER_RESOURCES

@@ -18,14 +18,21 @@ Converter: TypeAlias = Callable[[JsonObject], JsonObject]
 
 def convert_to_storage_version(data: JsonObject, api_version: str) -> JsonObject:
     """Convert an object's data to its storage version, ``api_version``."""
-    converters = _CONVERTERS.get((str(data.get("apiVersion")), str(data.get("kind"))))
-    return data if converters is None else {**converters[0](data), "apiVersion": api_version}
+    to_and_from_storage = _CONVERTERS.get((str(data.get("apiVersion")), str(data.get("kind"))))
+    return (
+        data
+        if to_and_from_storage is None
+        else {**to_and_from_storage[0](data), "apiVersion": api_version}
+    )
 
 
 def convert_to_served_version(data: JsonObject, api_version: str) -> JsonObject:
     """Convert a stored object's data to the version that a client requested."""
-    converters = _CONVERTERS.get((api_version, str(data.get("kind"))))
-    return {**(data if converters is None else converters[1](data)), "apiVersion": api_version}
+    to_and_from_storage = _CONVERTERS.get((api_version, str(data.get("kind"))))
+    return {
+        **(data if to_and_from_storage is None else to_and_from_storage[1](data)),
+        "apiVersion": api_version,
+    }
 
 
 # -- Events ---------------------------------------------------------------------------------------
@@ -93,8 +100,10 @@ def _metric_to_v1(metric: JsonObject) -> JsonObject:
     out: JsonObject = {"type": metric.get("type")}
     for source, names in _V1_METRIC_FIELDS.items():
         if isinstance(metric.get(source), dict):
-            found = {old: _value_at_path(metric[source], path) for path, old in names.items()}
-            out[source] = {old: value for old, value in found.items() if value is not None}
+            values = {
+                v1_name: _value_at_path(metric[source], path) for path, v1_name in names.items()
+            }
+            out[source] = {v1_name: value for v1_name, value in values.items() if value is not None}
     return out
 
 
@@ -127,9 +136,10 @@ def _metric_target_type(target: JsonObject) -> str:
 
 
 def _value_at_path(data: JsonObject, path: str) -> Any:
+    """Return the value at a path of one or two keys, such as ``target.value``, or None."""
     first, _, inner = path.partition(".")
-    found = data.get(first)
-    return found if not inner else found.get(inner) if isinstance(found, dict) else None
+    value = data.get(first)
+    return value if not inner else value.get(inner) if isinstance(value, dict) else None
 
 
 def _is_cpu_utilization(metric: JsonObject) -> bool:
@@ -137,37 +147,39 @@ def _is_cpu_utilization(metric: JsonObject) -> bool:
     resource = metric.get("resource")
     if metric.get("type") != "Resource" or not isinstance(resource, dict):
         return False
-    shares = (
+    utilizations = (
         _value_at_path(resource, f"{each}.averageUtilization") for each in ("target", "current")
     )
-    return resource.get("name") == "cpu" and any(share is not None for share in shares)
+    return resource.get("name") == "cpu" and any(percent is not None for percent in utilizations)
 
 
 def _hpa_to_v1(data: JsonObject) -> JsonObject:
     """Convert a HorizontalPodAutoscaler from autoscaling/v2 to v1."""
     spec, status = dict(data.get("spec") or {}), dict(data.get("status") or {})
-    notes: JsonObject = {}
-    for part, key, field, what in (
+    # The fields that v1 lacks, which become annotations.
+    v2_fields: JsonObject = {}
+    for part, key, v1_field, value_key in (
         (spec, "metrics", _TARGET_CPU_FIELD, "target"),
         (status, "currentMetrics", _CURRENT_CPU_FIELD, "current"),
     ):
         metrics = part.pop(key, None) or []
         cpu = next((each for each in metrics if _is_cpu_utilization(each)), None)
         if cpu is not None:
-            part[field] = cpu["resource"][what]["averageUtilization"]
+            part[v1_field] = cpu["resource"][value_key]["averageUtilization"]
         others = [_metric_to_v1(each) for each in metrics if each is not cpu]
         if others:
-            notes["metrics" if key == "metrics" else "current-metrics"] = others
+            v2_fields["metrics" if key == "metrics" else "current-metrics"] = others
     for part, key in ((spec, "behavior"), (status, "conditions")):
         if part.get(key):
-            notes[key] = part[key]
+            v2_fields[key] = part[key]
         part.pop(key, None)
     metadata = dict(data.get("metadata") or {})
-    if notes:
-        texts = {
-            _HPA_ANNOTATION_PREFIX + key: to_canonical_json(value) for key, value in notes.items()
+    if v2_fields:
+        annotations = {
+            _HPA_ANNOTATION_PREFIX + key: to_canonical_json(value)
+            for key, value in v2_fields.items()
         }
-        metadata["annotations"] = {**(metadata.get("annotations") or {}), **texts}
+        metadata["annotations"] = {**(metadata.get("annotations") or {}), **annotations}
     return {**data, "metadata": metadata, "spec": spec, "status": status}
 
 
@@ -175,11 +187,11 @@ def _hpa_to_v2(data: JsonObject) -> JsonObject:
     """Convert a HorizontalPodAutoscaler from autoscaling/v1 to v2."""
     spec, metadata = dict(data.get("spec") or {}), dict(data.get("metadata") or {})
     annotations = dict(metadata.get("annotations") or {})
-    notes = {
+    v2_fields = {
         key: _parse_json_annotation(annotations.pop(_HPA_ANNOTATION_PREFIX + key, None))
         for key in ("metrics", "behavior", "current-metrics", "conditions")
     }
-    metrics = [_metric_to_v2(each) for each in notes["metrics"] or [] if isinstance(each, dict)]
+    metrics = [_metric_to_v2(each) for each in v2_fields["metrics"] or [] if isinstance(each, dict)]
     percent = spec.pop(_TARGET_CPU_FIELD, None)
     if percent is not None:
         target = {"type": "Utilization", "averageUtilization": percent}
@@ -187,21 +199,21 @@ def _hpa_to_v2(data: JsonObject) -> JsonObject:
         metrics.append({"type": "Resource", "resource": resource})
     if metrics:
         spec["metrics"] = metrics
-    if isinstance(notes["behavior"], dict):
-        spec["behavior"] = notes["behavior"]
+    if isinstance(v2_fields["behavior"], dict):
+        spec["behavior"] = v2_fields["behavior"]
     metadata.pop("annotations", None)
     if annotations:
         metadata["annotations"] = annotations
     out = {**data, "metadata": metadata, "spec": spec}
     if isinstance(data.get("status"), dict):
-        out["status"] = _hpa_status_to_v2(data["status"], notes)
+        out["status"] = _hpa_status_to_v2(data["status"], v2_fields)
     return out
 
 
-def _hpa_status_to_v2(v1_status: JsonObject, notes: JsonObject) -> JsonObject:
+def _hpa_status_to_v2(v1_status: JsonObject, v2_fields: JsonObject) -> JsonObject:
     status = dict(v1_status)
     metrics = [
-        _metric_to_v2(each) for each in notes["current-metrics"] or [] if isinstance(each, dict)
+        _metric_to_v2(each) for each in v2_fields["current-metrics"] or [] if isinstance(each, dict)
     ]
     percent = status.pop(_CURRENT_CPU_FIELD, None)
     if percent is not None:
@@ -209,8 +221,8 @@ def _hpa_status_to_v2(v1_status: JsonObject, notes: JsonObject) -> JsonObject:
         metrics.insert(0, {"type": "Resource", "resource": resource})
     if metrics:
         status["currentMetrics"] = metrics
-    if isinstance(notes["conditions"], list):
-        status["conditions"] = notes["conditions"]
+    if isinstance(v2_fields["conditions"], list):
+        status["conditions"] = v2_fields["conditions"]
     return status
 
 
@@ -218,8 +230,9 @@ def _parse_json_annotation(text: Any) -> Any:
     """Parse an annotation value as JSON. Return None if it is missing or malformed."""
     if not isinstance(text, str):
         return None
-    found = parse_json_object(f'{{"it": {text}}}')
-    return None if found is None else found["it"]
+    # The parser accepts only objects, and the value may be a list.
+    wrapper = parse_json_object(f'{{"it": {text}}}')
+    return None if wrapper is None else wrapper["it"]
 
 
 _CONVERTERS: Mapping[tuple[str, str], tuple[Converter, Converter]] = {

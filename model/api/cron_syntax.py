@@ -31,31 +31,34 @@ _NUMBER_RE = re.compile(r"\+?0*([0-9]{1,18})\Z")
 def cron_schedule_error(text: str) -> str | None:
     """Check a CronJob schedule, such as ``*/5 * * * *``, ``@daily`` or ``@every 1h30m``."""
     if text in CRON_DESCRIPTORS or (
+        # A number of 20 digits or more overflows a Go duration.
         _EVERY_DESCRIPTOR_RE.match(text) and not re.search(r"(?<![.\d])[1-9]\d{19}", text)
     ):
         return None
-    given = text.split()
-    if len(given) != len(CRON_FIELDS) or text.startswith("@"):
+    parts = text.split()
+    if len(parts) != len(CRON_FIELDS) or text.startswith("@"):
         return f"expected five fields like '*/5 * * * *', found {text[:60]!r}"
-    for part, (name, least, most, words) in zip(given, CRON_FIELDS, strict=True):
-        if not all(_is_valid_range(each, least, most, words) for each in part.split(",") if each):
-            return f"expected {name} from {least} to {most}, found {part[:60]!r}"
+    for part, (name, minimum, maximum, names) in zip(parts, CRON_FIELDS, strict=True):
+        if not all(
+            _is_valid_range(each, minimum, maximum, names) for each in part.split(",") if each
+        ):
+            return f"expected {name} from {minimum} to {maximum}, found {part[:60]!r}"
     return None
 
 
-def _is_valid_range(text: str, least: int, most: int, words: dict[str, int]) -> bool:
+def _is_valid_range(text: str, minimum: int, maximum: int, names: dict[str, int]) -> bool:
     """Return whether the text is a valid range (``*``, ``5``, ``1-5``) with an optional /step."""
-    inside, slash, step = text.partition("/")
+    range_text, slash, step = text.partition("/")
     if slash and _parse_number(step) <= 0:
         return False
-    ends = inside.split("-")
-    if ends[0] in ("*", "?"):  # robfig/cron ignores the rest of such a range
+    bounds = range_text.split("-")
+    if bounds[0] in ("*", "?"):  # robfig/cron ignores the rest of such a range
         return True
-    numbers = [words.get(end.lower(), _parse_number(end)) for end in ends]
-    return len(numbers) <= 2 and least <= numbers[0] <= numbers[-1] <= most
+    numbers = [names.get(bound.lower(), _parse_number(bound)) for bound in bounds]
+    return len(numbers) <= 2 and minimum <= numbers[0] <= numbers[-1] <= maximum
 
 
 def _parse_number(text: str) -> int:
     """Return the number that the text spells, or -1."""
-    found = _NUMBER_RE.match(text)
-    return int(found[1]) if found else -1
+    match = _NUMBER_RE.match(text)
+    return int(match[1]) if match else -1

@@ -1,9 +1,9 @@
 """API server defaulting: the defaults that depend on other fields.
 
 Models ``pkg/apis/*/v1/defaults.go``. A constant default is the attribute's default or an entry in
-the class's ``IMPLIED``, and :func:`with_explicit_defaults` makes it explicit. Defaults inside
-uninterpreted fields are in ``untyped_fields``. Each function is idempotent and returns the same
-object if nothing is missing.
+the class's ``IMPLIED``, and :func:`with_explicit_defaults` makes it explicit.
+:func:`with_struct_defaults` applies the defaults inside untyped fields, which are the JSON kept in
+``rest``. Each function is idempotent and returns the same object if nothing is missing.
 """
 
 from __future__ import annotations
@@ -152,6 +152,8 @@ def _set_container_defaults(container: Container) -> Container:
 def _default_requests_to_limits(container: Container) -> Container:
     """Default a container's missing requests to its limits. Applies to pods, not to templates."""
     resources = container.resources
+    # ``Container.requests`` falls back to the limits; the same object means that no request is
+    # missing.
     if container.requests is resources.requests:
         return container
     data = encode(resources)
@@ -236,10 +238,11 @@ def set_job_defaults(obj: Job) -> Job:
         spec = evolve(spec, completions=1, parallelism=1)
     elif spec.parallelism is None:
         spec = evolve(spec, parallelism=1)
-    left_out = {key for key, value in spec.rest.items() if value in (ABSENT, None)}
-    if spec.backoff_limit_per_index is not None and "backoffLimit" in left_out:
+    omitted = {key for key, value in spec.rest.items() if value in (ABSENT, None)}
+    if spec.backoff_limit_per_index is not None and "backoffLimit" in omitted:
+        # With a limit per index, the limit of the whole Job defaults to MaxInt32.
         spec = evolve(spec, backoff_limit=2**31 - 1, rest=spec.rest.discard("backoffLimit"))
-    if spec.pod_failure_policy is not None and "podReplacementPolicy" in left_out:
+    if spec.pod_failure_policy is not None and "podReplacementPolicy" in omitted:
         rest = spec.rest.discard("podReplacementPolicy")
         spec = evolve(spec, pod_replacement_policy="Failed", rest=rest)
     return set_workload_defaults(_evolve_if_changed(obj, spec=spec))
@@ -302,11 +305,11 @@ def set_namespace_defaults(obj: Namespace) -> Namespace:
 
 def set_secret_defaults(obj: Secret) -> Secret:
     """Default a Secret: move stringData into data, base64-encoded."""
-    texts = obj.rest.get("stringData", ABSENT)
-    if texts is ABSENT:
+    string_data = obj.rest.get("stringData", ABSENT)
+    if string_data is ABSENT:
         return _with_explicit_defaults(obj)
-    given = texts if isinstance(texts, FrozenMap) else NO_UNTYPED_FIELDS
-    data = {key: b64encode(str(text).encode()).decode() for key, text in given.items()}
+    entries = string_data if isinstance(string_data, FrozenMap) else NO_UNTYPED_FIELDS
+    data = {key: b64encode(str(text).encode()).decode() for key, text in entries.items()}
     rest = obj.rest.discard("stringData")
     return _with_explicit_defaults(
         evolve(obj, data=obj.data.update(data), rest=rest or NO_UNTYPED_FIELDS)
@@ -381,9 +384,9 @@ def set_pv_defaults(obj: PersistentVolume) -> PersistentVolume:
 
 def set_node_defaults(obj: Node) -> Node:
     """Default a Node: align podCIDR with podCIDRs, and default allocatable to capacity."""
-    first, cidrs = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
-    if first or cidrs:  # the legacy podCIDR is the first of podCIDRs, and wins a conflict
-        cidrs = (first,) if first and cidrs[:1] != (first,) else cidrs
+    pod_cidr, cidrs = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
+    if pod_cidr or cidrs:  # the legacy podCIDR is the first of podCIDRs, and wins a conflict
+        cidrs = (pod_cidr,) if pod_cidr and cidrs[:1] != (pod_cidr,) else cidrs
         rest = obj.spec.rest.update({"podCIDR": next(iter(cidrs)), "podCIDRs": cidrs})
         obj = _evolve_if_changed(obj, spec=_evolve_if_changed(obj.spec, rest=rest))
     status = obj.status
@@ -393,8 +396,9 @@ def set_node_defaults(obj: Node) -> Node:
 
 
 def _with_explicit_defaults(obj: T) -> T:
-    done: T = with_explicit_defaults(obj)
-    return done
+    """Call ``with_explicit_defaults``, preserving the argument's static type."""
+    defaulted: T = with_explicit_defaults(obj)
+    return defaulted
 
 
 def _evolve_if_changed(value: T, **changes: Any) -> T:

@@ -128,8 +128,8 @@ def validate_admin_access(obj: Any, namespace_labels: Mapping[str, str]) -> Iter
         nested_object(resource_claim_spec(obj), "devices"), "requests"
     ):
         if nested_object(request, "exactly").get("adminAccess"):
-            what = f'requires the label {ADMIN_ACCESS_LABEL}: "true" on the namespace'
-            yield Cause(f"spec.devices.requests[{number}].adminAccess", FORBIDDEN, what)
+            message = f'requires the label {ADMIN_ACCESS_LABEL}: "true" on the namespace'
+            yield Cause(f"spec.devices.requests[{number}].adminAccess", FORBIDDEN, message)
             return
 
 
@@ -139,23 +139,30 @@ def validate_resource_claim(obj: Any) -> Iterator[Cause]:
     for number, request in enumerate_list_field(
         nested_object(resource_claim_spec(obj), "devices"), "requests"
     ):
-        at, is_exact = f"{path}.devices.requests[{number}]", request.get("exactly") is not None
-        yield from validate_required(string_field(request, "name"), f"{at}.name")
+        request_path, is_exact = (
+            f"{path}.devices.requests[{number}]",
+            request.get("exactly") is not None,
+        )
+        yield from validate_required(string_field(request, "name"), f"{request_path}.name")
         if is_exact == bool(request.get("firstAvailable")):
-            what = "exactly one of `exactly` or `firstAvailable` is required"
-            yield Cause(at, INVALID if is_exact else REQUIRED, what)
+            message = "exactly one of `exactly` or `firstAvailable` is required"
+            yield Cause(request_path, INVALID if is_exact else REQUIRED, message)
             continue
-        for place, each in enumerate(request_alternatives(request)):
-            here = f"{at}.exactly" if is_exact else f"{at}.firstAvailable[{place}]"
-            mode, count = each.get("allocationMode") or "ExactCount", each.get("count")
-            yield from validate_required(
-                string_field(each, "deviceClassName"), f"{here}.deviceClassName"
+        for index, option in enumerate(request_alternatives(request)):
+            option_path = (
+                f"{request_path}.exactly" if is_exact else f"{request_path}.firstAvailable[{index}]"
             )
-            yield from validate_one_of(mode, ("All", "ExactCount"), f"{here}.allocationMode")
+            mode, count = option.get("allocationMode") or "ExactCount", option.get("count")
+            yield from validate_required(
+                string_field(option, "deviceClassName"), f"{option_path}.deviceClassName"
+            )
+            yield from validate_one_of(mode, ("All", "ExactCount"), f"{option_path}.allocationMode")
             if mode == "All" and count:
-                yield Cause(f"{here}.count", INVALID, "must not be set with allocationMode All")
+                yield Cause(
+                    f"{option_path}.count", INVALID, "must not be set with allocationMode All"
+                )
             elif isinstance(count, int) and count < 0:
-                yield Cause(f"{here}.count", INVALID, "must be greater than zero")
+                yield Cause(f"{option_path}.count", INVALID, "must be greater than zero")
 
 
 def validate_resource_slice(obj: ResourceSlice) -> Iterator[Cause]:
@@ -166,7 +173,7 @@ def validate_resource_slice(obj: ResourceSlice) -> Iterator[Cause]:
         string_field(nested_object(spec, "pool"), "name"), "spec.pool.name"
     )
     fields = ("nodeName", "nodeSelector", "allNodes", "perDeviceNodeSelection")
-    given = sum(bool(spec.get(each)) for each in fields)
-    if given != 1:
-        what = f"exactly one of {', '.join(fields)} is required"
-        yield Cause("spec", INVALID if given else REQUIRED, what)
+    set_count = sum(bool(spec.get(each)) for each in fields)
+    if set_count != 1:
+        message = f"exactly one of {', '.join(fields)} is required"
+        yield Cause("spec", INVALID if set_count else REQUIRED, message)

@@ -51,34 +51,34 @@ def set_endpoints_defaults(obj: Endpoints) -> Endpoints:
 def validate_endpoints(obj: Endpoints) -> Iterator[Cause]:
     """Validate an Endpoints object."""
     for number, subset in enumerate_list_field(obj.rest, "subsets"):
-        at, lists = f"subsets[{number}]", ("addresses", "notReadyAddresses")
-        if not any(map(subset.get, lists)):
-            yield Cause(at, REQUIRED, "expected addresses or notReadyAddresses")
-        for key in lists:
-            for place, address in enumerate_list_field(subset, key):
-                yield from _validate_endpoint_address(address, f"{at}.{key}[{place}]")
-        for place, port in enumerate_list_field(subset, "ports"):
+        subset_path, address_fields = f"subsets[{number}]", ("addresses", "notReadyAddresses")
+        if not any(map(subset.get, address_fields)):
+            yield Cause(subset_path, REQUIRED, "expected addresses or notReadyAddresses")
+        for key in address_fields:
+            for index, address in enumerate_list_field(subset, key):
+                yield from _validate_endpoint_address(address, f"{subset_path}.{key}[{index}]")
+        for index, port in enumerate_list_field(subset, "ports"):
             yield from _validate_endpoint_port(
-                port, f"{at}.ports[{place}]", is_alone=len(subset["ports"]) == 1
+                port, f"{subset_path}.ports[{index}]", is_alone=len(subset["ports"]) == 1
             )
 
 
-def _validate_endpoint_address(address: UntypedFields, at: str) -> Iterator[Cause]:
+def _validate_endpoint_address(address: UntypedFields, path: str) -> Iterator[Cause]:
     ip = string_field(address, "ip")
-    if why := ip_address_error(ip):
-        yield Cause(f"{at}.ip", INVALID, f"{ip!r}: {why}")
-    if why := why or special_ip_error(ip):
-        yield Cause(f"{at}.ip", INVALID, f"{ip!r} is not a valid endpoint address: {why}")
-    yield from validate_format(address.get("hostname") or None, dns_label_error, f"{at}.hostname")
-    yield from validate_format(address.get("nodeName"), dns_subdomain_error, f"{at}.nodeName")
+    if error := ip_address_error(ip):
+        yield Cause(f"{path}.ip", INVALID, f"{ip!r}: {error}")
+    if error := error or special_ip_error(ip):
+        yield Cause(f"{path}.ip", INVALID, f"{ip!r} is not a valid endpoint address: {error}")
+    yield from validate_format(address.get("hostname") or None, dns_label_error, f"{path}.hostname")
+    yield from validate_format(address.get("nodeName"), dns_subdomain_error, f"{path}.nodeName")
 
 
-def _validate_endpoint_port(port: UntypedFields, at: str, *, is_alone: bool) -> Iterator[Cause]:
+def _validate_endpoint_port(port: UntypedFields, path: str, *, is_alone: bool) -> Iterator[Cause]:
     if port.get("name") or not is_alone:
-        yield from validate_required(string_field(port, "name"), f"{at}.name", dns_label_error)
+        yield from validate_required(string_field(port, "name"), f"{path}.name", dns_label_error)
     if not 1 <= port.get("port", 0) <= 65535:
-        yield Cause(f"{at}.port", INVALID, "expected 1 to 65535")
+        yield Cause(f"{path}.port", INVALID, "expected 1 to 65535")
     yield from validate_schema_enum(
-        string_field(port, "protocol"), "core/v1/EndpointPort", "protocol", f"{at}.protocol"
+        string_field(port, "protocol"), "core/v1/EndpointPort", "protocol", f"{path}.protocol"
     )
-    yield from validate_format(port.get("appProtocol"), qualified_name_error, f"{at}.appProtocol")
+    yield from validate_format(port.get("appProtocol"), qualified_name_error, f"{path}.appProtocol")

@@ -40,38 +40,49 @@ MIRROR_POD_ANNOTATION = "kubernetes.io/config.mirror"
 
 def validate_ephemeral_containers(spec: PodSpec, path: str) -> Causes:
     """Validate a pod's ephemeral containers, also against its other containers."""
-    others = {each.name for each in (*spec.containers, *spec.init_containers)}
-    names = set(others)
+    regular_names = {each.name for each in (*spec.containers, *spec.init_containers)}
+    used_names = set(regular_names)
     volumes = frozenset(
         string_field(each, "name") for _, each in enumerate_list_field(spec.rest, "volumes")
     )
-    for number, item in enumerate_list_field(spec.rest, EPHEMERAL_CONTAINERS_FIELD):
-        at, name, target = f"{path}[{number}]", string_field(item, "name"), "targetContainerName"
+    for number, container in enumerate_list_field(spec.rest, EPHEMERAL_CONTAINERS_FIELD):
+        field_path, name, target_field = (
+            f"{path}[{number}]",
+            string_field(container, "name"),
+            "targetContainerName",
+        )
         forbidden = [
-            key for key in FORBIDDEN_EPHEMERAL_FIELDS if item.get(key) not in (None, FrozenMap())
+            key
+            for key in FORBIDDEN_EPHEMERAL_FIELDS
+            if container.get(key) not in (None, FrozenMap())
         ]
-        allowed = item.discard(target)
+        allowed = container.discard(target_field)
         for key in FORBIDDEN_EPHEMERAL_FIELDS:
             allowed = allowed.discard(key)
-        yield from validate_container(decode(Container, thaw(allowed)), volumes, at)
-        if name in names:
-            yield Cause(f"{at}.name", DUPLICATE, f"the name {name!r} is given twice")
-        names.add(name)
-        if string_field(item, target) and string_field(item, target) not in others:
-            what = f"the pod has no container {string_field(item, target)!r}"
-            yield Cause(f"{at}.{target}", NOT_FOUND, what)
+        yield from validate_container(decode(Container, thaw(allowed)), volumes, field_path)
+        if name in used_names:
+            yield Cause(f"{field_path}.name", DUPLICATE, f"the name {name!r} is given twice")
+        used_names.add(name)
+        if (
+            string_field(container, target_field)
+            and string_field(container, target_field) not in regular_names
+        ):
+            message = f"the pod has no container {string_field(container, target_field)!r}"
+            yield Cause(f"{field_path}.{target_field}", NOT_FOUND, message)
         for key in forbidden:
-            yield Cause(f"{at}.{key}", FORBIDDEN, "cannot be set for an Ephemeral Container")
-        yield from _forbid_sub_path_mounts(item, at)
+            yield Cause(
+                f"{field_path}.{key}", FORBIDDEN, "cannot be set for an Ephemeral Container"
+            )
+        yield from _forbid_sub_path_mounts(container, field_path)
 
 
-def _forbid_sub_path_mounts(item: UntypedFields, path: str) -> Causes:
+def _forbid_sub_path_mounts(container: UntypedFields, path: str) -> Causes:
     """Reject subPath and subPathExpr mounts in an ephemeral container."""
-    for number, mount in enumerate_list_field(item, "volumeMounts"):
+    for number, mount in enumerate_list_field(container, "volumeMounts"):
         for key in ("subPath", "subPathExpr"):
             if string_field(mount, key):
-                at = f"{path}.volumeMounts[{number}].{key}"
-                yield Cause(at, FORBIDDEN, "cannot be set for an Ephemeral Container")
+                field_path = f"{path}.volumeMounts[{number}].{key}"
+                yield Cause(field_path, FORBIDDEN, "cannot be set for an Ephemeral Container")
 
 
 def with_ephemeral_containers(pod: Pod, wanted: Pod) -> Pod:
@@ -93,5 +104,5 @@ def validate_ephemeral_containers_update(old: Pod, new: Pod) -> Causes:
         name = string_field(each, "name")
         if by_name.get(name) != each:
             verb = "changed" if name in by_name else "removed"
-            what = f"existing ephemeral containers {name!r} may not be {verb}"
-            yield Cause(f"spec.{EPHEMERAL_CONTAINERS_FIELD}", FORBIDDEN, what)
+            message = f"existing ephemeral containers {name!r} may not be {verb}"
+            yield Cause(f"spec.{EPHEMERAL_CONTAINERS_FIELD}", FORBIDDEN, message)

@@ -20,15 +20,16 @@ STRICT_EVENT_API_VERSION = "events.k8s.io/v1"
 def validate_legacy_event(obj: Event) -> Iterator[Cause]:
     """Validate an Event's namespace against its object's, and its reporter if eventTime is set."""
     namespace, object_namespace = obj.metadata.namespace, obj.involved_object.namespace
-    is_timed = bool(obj.rest.get("eventTime"))
-    allowed = ("", "default", "kube-system") if is_timed else ("", "default")
+    has_event_time = bool(obj.rest.get("eventTime"))
+    # The namespaces allowed for an Event about a cluster-scoped object.
+    allowed = ("", "default", "kube-system") if has_event_time else ("", "default")
     if (
-        (namespace != object_namespace and not is_timed)
+        (namespace != object_namespace and not has_event_time)
         if object_namespace
         else namespace not in allowed
     ):
         yield Cause("involvedObject.namespace", INVALID, "does not match event.namespace")
-    if is_timed:
+    if has_event_time:
         data = encode(obj)
         yield from validate_label_key(data.get("reportingComponent", ""), "reportingComponent")
         for key in ("reportingComponent", "reportingInstance", "action", "reason"):

@@ -23,7 +23,7 @@ class FeatureGate:
 
     - ``default_since``: the minor version of the first release that has it on by default; None if
       there is none yet.
-    - ``fields``: the fields that it guards, as ``struct.field``.
+    - ``fields``: the fields that it guards, such as ``core/v1/PodSpec.hostUsers``.
     - ``values``: a description of the values that it allows in a field that always exists. For the
       gates in ``UNIMPLEMENTED_GATES``, validation rejects them whatever the setting.
     """
@@ -34,11 +34,13 @@ class FeatureGate:
 
 
 def _feature_gate(default_since: int | None, *fields: str) -> FeatureGate:
+    """Build a gate that guards ``fields``; a field without an API group is in core/v1."""
     names = (each if "/" in each else f"core/v1/{each}" for each in fields)
     return FeatureGate(default_since, tuple(names))
 
 
 def _dra_feature_gate(default_since: int | None, fields: str) -> FeatureGate:
+    """Build a gate that guards these space-separated fields of resource/v1."""
     return _feature_gate(default_since, *(f"resource/v1/{each}" for each in fields.split()))
 
 
@@ -186,19 +188,21 @@ def gated_fields(
     ``name`` is the struct of the data, whose types must have been checked.
     """
     for key, (type, gate) in _disabled_fields_of(name, disabled).items():
-        value, at = data.get(key), join_field_path(path, key)
+        value, field_path = data.get(key), join_field_path(path, key)
         if value is None or value in ("", []):
             continue
         if gate:
-            yield at, gate
+            yield field_path, gate
         elif type.startswith("[]"):
             for number, item in enumerate(value):
-                yield from gated_fields(item or {}, type[2:], disabled, f"{at}[{number}]")
+                yield from gated_fields(item or {}, type[2:], disabled, f"{field_path}[{number}]")
         elif type.startswith("{}"):
             for entry, item in value.items():
-                yield from gated_fields(item or {}, type[2:], disabled, join_field_path(at, entry))
+                yield from gated_fields(
+                    item or {}, type[2:], disabled, join_field_path(field_path, entry)
+                )
         else:
-            yield from gated_fields(value, type, disabled, at)
+            yield from gated_fields(value, type, disabled, field_path)
 
 
 def is_disabled_field(name: str, key: str, disabled: frozenset[str]) -> bool:
@@ -212,15 +216,17 @@ def disabled_gate_cause(path: str, gate: str) -> Cause:
 
 
 @cache
-def _disabled_fields_of(name: str, disabled: frozenset[str]) -> Mapping[str, tuple[str, str]]:
+def _disabled_fields_of(
+    struct_name: str, disabled: frozenset[str]
+) -> Mapping[str, tuple[str, str]]:
     """Return (type, gate) for a struct's disabled fields, and (type, "") for their parents."""
-    if name.startswith("apiextensions/"):  # recursive, and without gated fields
+    if struct_name.startswith("apiextensions/"):  # recursive, and without gated fields
         return {}
     gates = {field: gate for gate in disabled for field in FEATURE_GATES[gate].fields}
-    found = {}
-    for key, field in struct_fields(name).items():
-        gate, inner = gates.get(f"{name}.{key}", ""), field.type.lstrip("[]{}")
-        is_parent = key != "status" and "/" in inner
-        if gate or (is_parent and _disabled_fields_of(inner, disabled)):
-            found[key] = (field.type, gate)
-    return found
+    disabled_fields = {}
+    for key, field in struct_fields(struct_name).items():
+        gate, item_type = gates.get(f"{struct_name}.{key}", ""), field.type.lstrip("[]{}")
+        is_nested_struct = key != "status" and "/" in item_type
+        if gate or (is_nested_struct and _disabled_fields_of(item_type, disabled)):
+            disabled_fields[key] = (field.type, gate)
+    return disabled_fields

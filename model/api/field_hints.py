@@ -54,8 +54,8 @@ def field_hint(obj: object, name: str) -> str:
     if not type(obj).__module__.startswith("wavetank.model.") or not attrs.has(type(obj)):
         return ""
     paths = _attribute_paths(obj)
-    if (meant := paths.get(_normalize_name(name))) is not None:
-        return f"; did you mean {meant!r}?"
+    if (suggestion := paths.get(_normalize_name(name))) is not None:
+        return f"; did you mean {suggestion!r}?"
     return (
         _query_hint(obj, name)
         or _untyped_field_hint(obj, name)
@@ -72,7 +72,7 @@ def _public_attributes(obj: object) -> list[str]:
 
 
 def _attribute_paths(obj: object) -> dict[str, str]:
-    """Return the paths of the attributes of a value and its parts, by their folded names."""
+    """Return the paths of the attributes of a value and its parts, by normalized name."""
     paths = {_normalize_name(name): name for name in _public_attributes(obj)}
     for part in _NESTED_FIELDS_TO_SEARCH:
         value = getattr(obj, part, None)
@@ -82,6 +82,7 @@ def _attribute_paths(obj: object) -> dict[str, str]:
 
 
 def _query_hint(obj: object, name: str) -> str:
+    """Return a hint for a missing query method, such as ``list`` or ``get_pods``, or ""."""
     if not isinstance(obj, Queries):
         return ""
     if name in _QUERY_SYNONYMS:
@@ -103,11 +104,13 @@ def _untyped_field_hint(obj: object, name: str) -> str:
 
 
 def _misspelling_hint(obj: object, name: str, paths: Mapping[str, str]) -> str:
+    """Return a hint with the closest attribute paths, or else a list of all fields."""
     snake_case = re.sub("(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
     untyped = {key: f'rest.get("{key}")' for key in _untyped_fields(obj)}
     targets = untyped | {path.rpartition(".")[2]: path for path in paths.values()}
+    # Replace each suggested name with its full path.
     hint = re.sub(
-        r"'(\w+)'", lambda found: repr(targets[found[1]]), did_you_mean(snake_case, targets)
+        r"'(\w+)'", lambda match: repr(targets[match[1]]), did_you_mean(snake_case, targets)
     )
     fields = ", ".join(each.name for each in attrs.fields(type(obj)))  # type: ignore[arg-type]
     return hint or f"; its fields are: {fields}"
@@ -120,7 +123,7 @@ def _untyped_fields(obj: Any) -> list[str]:
         return []
     cls: Any = type(obj)
     name = _struct_names_by_class().get(cls)
-    typed = {slot.key for slot in field_codecs(cls)} if name else set()
+    typed = {codec.key for codec in field_codecs(cls)} if name else set()
     known = {*rest, *(struct_fields(name) if name else ())}
     return sorted(known - typed - {"apiVersion", "kind"})
 
@@ -128,21 +131,22 @@ def _untyped_fields(obj: Any) -> list[str]:
 @cache
 def _struct_names_by_class() -> dict[type[Any], str]:
     """Return the name of the OpenAPI struct that each API class represents."""
-    found: dict[type[Any], str] = {}
+    struct_names: dict[type[Any], str] = {}
     pending: list[tuple[Any, str | None]] = [
-        (row.cls, struct_name_of(row.api_version, row.kind)) for row in KIND_TABLE
+        (kind_info.cls, struct_name_of(kind_info.api_version, kind_info.kind))
+        for kind_info in KIND_TABLE
     ]
     while pending:
         cls, name = pending.pop()
-        if name is None or "/" not in name or cls in found:
+        if name is None or "/" not in name or cls in struct_names:
             continue
-        found[cls] = name
+        struct_names[cls] = name
         hints, fields = get_type_hints(cls), struct_fields(name)
-        for slot in field_codecs(cls):
-            if slot.key in fields:
-                inner = fields[slot.key].type.lstrip("[]{}")
-                pending += [(each, inner) for each in _attrs_classes_in(hints[slot.name])]
-    return found
+        for codec in field_codecs(cls):
+            if codec.key in fields:
+                item_type = fields[codec.key].type.lstrip("[]{}")
+                pending += [(each, item_type) for each in _attrs_classes_in(hints[codec.name])]
+    return struct_names
 
 
 def _attrs_classes_in(hint: Any) -> Iterator[type[Any]]:

@@ -62,8 +62,8 @@ def validate_new_job_selector(job: Job) -> Iterator[Cause]:
     yield from validate_generated_selector(job)
     selector, labels = job.spec.selector, job.spec.template.labels
     if selector is not None and not matches(selector, labels):
-        what = "`selector` does not match template `labels`"
-        yield Cause("spec.template.metadata.labels", INVALID, what)
+        message = "`selector` does not match template `labels`"
+        yield Cause("spec.template.metadata.labels", INVALID, message)
 
 
 def validate_generated_selector(job: Job, old: Job | None = None) -> Iterator[Cause]:
@@ -74,16 +74,17 @@ def validate_generated_selector(job: Job, old: Job | None = None) -> Iterator[Ca
     spec = job.spec
     if spec.rest.get("manualSelector") is True or spec.selector is None:
         return
-    labels, at = spec.template.labels, "spec.template.metadata.labels"
+    labels, labels_path = spec.template.labels, "spec.template.metadata.labels"
     expected = {_UID: job.metadata.uid, _NAME: job.metadata.name}
     prefixed = {f"batch.kubernetes.io/{key}": value for key, value in expected.items()}
+    # A prefixed label is checked only if the Job already had it.
     old_labels = (old or job).spec.template.labels
     for key, value in (
         expected | {key: prefixed[key] for key in prefixed if key in old_labels}
     ).items():
         if key not in labels:
-            yield Cause(f"{at}[{key}]", REQUIRED, f"must be {value!r}")
+            yield Cause(f"{labels_path}[{key}]", REQUIRED, f"must be {value!r}")
         elif labels[key] != value:
-            yield Cause(f"{at}[{key}]", INVALID, f"must be {value!r}")
+            yield Cause(f"{labels_path}[{key}]", INVALID, f"must be {value!r}")
     if not matches(spec.selector, expected | prefixed):
         yield Cause("spec.selector", INVALID, "`selector` not auto-generated")

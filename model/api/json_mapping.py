@@ -44,7 +44,7 @@ class JsonFloat:
 
 
 FrozenJson = Any
-"""A frozen JSON value: None, bool, int, str, Fractional, or a tuple or FrozenMap of these."""
+"""A frozen JSON value: None, bool, int, str, JsonFloat, or a tuple or FrozenMap of these."""
 
 UntypedFields = FrozenMap[str, Any]
 """An object's uninterpreted JSON by field name, plus :data:`ABSENT` markers."""
@@ -114,14 +114,14 @@ def json_field(
     format: str = "",
 ) -> Any:
     """Declare an attrs field with a custom JSON mapping (:class:`JsonMapping`)."""
-    how = JsonMapping(key, absent, written, filled, format)
-    return attrs.field(default=default, metadata={"wire": how})
+    mapping = JsonMapping(key, absent, written, filled, format)
+    return attrs.field(default=default, metadata={"wire": mapping})
 
 
 def json_mapping_of(attribute: attrs.Attribute[Any]) -> JsonMapping:
     """Return the field's JSON mapping."""
-    found: JsonMapping = attribute.metadata.get("wire", _DEFAULT_JSON_MAPPING)
-    return found
+    mapping: JsonMapping = attribute.metadata.get("wire", _DEFAULT_JSON_MAPPING)
+    return mapping
 
 
 def to_camel_case(name: str) -> str:
@@ -136,5 +136,5 @@ def implied_defaults_of(value: Any) -> Mapping[str, FrozenJson]:
     A callable ``IMPLIED`` is called with the object (the pull policy depends on the image's tag).
     """
     implied = getattr(type(value), "IMPLIED", NO_UNTYPED_FIELDS)
-    found: Mapping[str, FrozenJson] = implied(value) if callable(implied) else implied
-    return found
+    defaults: Mapping[str, FrozenJson] = implied(value) if callable(implied) else implied
+    return defaults

@@ -35,13 +35,13 @@ def duplicate_key_paths(text: str) -> Iterator[str]:
 
 def _find_duplicate_keys(value: Any, path: str) -> Iterator[str]:
     if isinstance(value, _ObjectPairs):
-        seen = set()
+        earlier_keys = set()
         for key, item in value:
-            at = f"{path}.{key}" if path else key
-            if key in seen:
-                yield at
-            seen.add(key)
-            yield from _find_duplicate_keys(item, at)
+            key_path = f"{path}.{key}" if path else key
+            if key in earlier_keys:
+                yield key_path
+            earlier_keys.add(key)
+            yield from _find_duplicate_keys(item, key_path)
     elif isinstance(value, list):
         for number, item in enumerate(value):
             yield from _find_duplicate_keys(item, f"{path}[{number}]")

@@ -1,4 +1,4 @@
-"""The :class:`Kind` record: naming, storage, validation and deletion settings of one resource.
+"""The :class:`Kind` record: a resource's naming, storage, validation and deletion.
 
 It holds only data and functions of objects. The table of built-in kinds is in ``kind_table``.
 """

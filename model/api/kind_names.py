@@ -13,11 +13,14 @@ AnyKind: TypeAlias = type[Any] | CustomKind | str
 """A kind, given as its class (``Pod``), as a :class:`CustomKind` or by name (``"Pod"``)."""
 
 BUILT_IN_KIND_NAMES: Mapping[Any, str] = {
-    spelling: row.kind for row in KIND_TABLE for spelling in (row.cls, row.kind, row.singular)
+    spelling: kind_info.kind
+    for kind_info in KIND_TABLE
+    for spelling in (kind_info.cls, kind_info.kind, kind_info.singular)
 }
 """The name of each built-in kind, by its class, its name and its name in lower case."""
 
 _registered: set[str] = set()
+"""The names of the kinds that custom controllers watch; see ``register_kinds``."""
 
 
 class QueryError(LookupError):
@@ -45,28 +48,35 @@ def kind_name(kind: AnyKind) -> str:
         raise QueryError('CustomResource is not a kind; use CustomKind("example.com/v1", "Name")')
     if isinstance(kind, type) and kind.__name__ == "Role":
         raise QueryError('Role is the role of a Raft node; the RBAC kind is RbacRole, or "Role"')
-    found = f"the class {kind.__name__}" if isinstance(kind, type) else f"{kind!r:.60}"
+    described = f"the class {kind.__name__}" if isinstance(kind, type) else f"{kind!r:.60}"
     hint = did_you_mean(kind.__name__, KINDS) if isinstance(kind, type) else ""
-    raise QueryError(f'expected a kind such as Pod, "Pod" or a CustomKind, found {found}{hint}')
+    raise QueryError(f'expected a kind such as Pod, "Pod" or a CustomKind, found {described}{hint}')
 
 
 def built_in_kind_for(resource: str) -> str | None:
     """Return the kind that kubectl means by a name such as ``pods`` or ``deploy.apps``, or None."""
     name, _, group = resource.lower().partition(".")
-    for row in KIND_TABLE:
-        if name in (row.singular, row.plural, *row.short_names) and group in ("", row.group):
-            return row.kind
+    for kind_info in KIND_TABLE:
+        if name in (kind_info.singular, kind_info.plural, *kind_info.short_names) and group in (
+            "",
+            kind_info.group,
+        ):
+            return kind_info.kind
     return None
 
 
 def suggest_kind(name: str, custom: Iterable[str] = ()) -> str:
     """Return a hint such as ``; did you mean 'Pod'?``, or "". ``custom``: further valid kinds."""
     custom = sorted(custom)
-    short = {each.partition(".")[0].lower(): each for each in custom}
-    written = name.partition(".")[0].lower()
-    meant = short.get(written) or short.get(written.removesuffix("s")) or built_in_kind_for(name)
-    if meant is not None:
-        return f"; did you mean {meant!r}?"
+    by_lowercase_kind = {each.partition(".")[0].lower(): each for each in custom}
+    kind = name.partition(".")[0].lower()
+    suggestion = (
+        by_lowercase_kind.get(kind)
+        or by_lowercase_kind.get(kind.removesuffix("s"))
+        or built_in_kind_for(name)
+    )
+    if suggestion is not None:
+        return f"; did you mean {suggestion!r}?"
     return did_you_mean(name, custom if "." in name else (*KINDS, *custom))
 
 

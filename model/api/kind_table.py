@@ -2,6 +2,15 @@
 
 The table is pure data, read by the API server, the garbage collector, the manifest loader and the
 codec. The lookup functions are in ``kinds``.
+
+An entry's positional arguments are the API group, the plural, the class and the short names.
+:class:`Kind` documents every keyword. The less obvious ones are:
+
+- ``gone``: API versions that have been removed.
+- ``acted_on``: a component of the model acts on the objects, rather than just storing them.
+- ``conditional``: an update must give a resourceVersion.
+- ``made_by_update``: an update of a missing object creates it.
+- ``uncollected``: the garbage collector ignores the objects.
 """
 
 from __future__ import annotations

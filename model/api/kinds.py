@@ -23,9 +23,9 @@ from wavetank.model.api.structural.schema import build_structural_schema
 from wavetank.model.identity_cache import IdentityKey
 
 _KINDS_BY_GVK: Mapping[tuple[str, str], Kind] = {
-    (api_version, row.kind): row
-    for row in KIND_TABLE
-    for api_version in (row.api_version, *row.served, *row.gone)
+    (api_version, kind_info.kind): kind_info
+    for kind_info in KIND_TABLE
+    for api_version in (kind_info.api_version, *kind_info.served, *kind_info.gone)
 }
 
 
@@ -35,9 +35,9 @@ def kind_by_name(name: str) -> Kind:
     The default corresponds to a minimal definition: namespaced, with a status subresource, and with
     a plural formed by appending "s".
     """
-    row = KINDS.get(name)
-    if row is not None:
-        return row
+    kind_info = KINDS.get(name)
+    if kind_info is not None:
+        return kind_info
     kind, _, group = name.partition(".")
     return Kind(
         group,
@@ -59,8 +59,10 @@ def find_kind(
 
     ``defined`` holds the custom kinds to search as well, as :func:`kinds_from_crd` returns them.
     """
-    row = _KINDS_BY_GVK.get((api_version, kind))
-    return row if row is not None or defined is None else defined.get((api_version, kind))
+    kind_info = _KINDS_BY_GVK.get((api_version, kind))
+    return (
+        kind_info if kind_info is not None or defined is None else defined.get((api_version, kind))
+    )
 
 
 def kinds_from_crd(definition: CustomResourceDefinition) -> Iterator[tuple[tuple[str, str], Kind]]:
@@ -75,7 +77,7 @@ def _cached_crd_kinds(
     """Build a definition's kinds once per object, because schemas are compared by identity."""
     spec = definition.it.spec
     names = spec.names
-    rows = (
+    kinds = (
         Kind(
             spec.group,
             version.name,
@@ -94,28 +96,30 @@ def _cached_crd_kinds(
         for version in spec.versions
         if version.served
     )
-    return tuple(((row.api_version, row.kind), row) for row in rows)
+    return tuple(((kind_info.api_version, kind_info.kind), kind_info) for kind_info in kinds)
 
 
 def owner_of(obj: KubeObject) -> OwnerReference:
     """Return the controller owner reference that the object puts on its dependents."""
     metadata = obj.metadata
-    row = kind_by_name(obj.kind)
-    return OwnerReference(row.kind, metadata.name, metadata.uid, api_version=row.api_version)
+    kind_info = kind_by_name(obj.kind)
+    return OwnerReference(
+        kind_info.kind, metadata.name, metadata.uid, api_version=kind_info.api_version
+    )
 
 
 def is_owner_kind(kind: str) -> bool:
     """Return whether objects of the kind own other objects."""
-    return any(kind in row.owners for row in KIND_TABLE)
+    return any(kind in kind_info.owners for kind_info in KIND_TABLE)
 
 
 @cache
 def store_prefix(kind: str) -> str:
     """Return the prefix of the storage keys of a kind's objects."""
-    row = kind_by_name(kind)
-    if row.cls is CustomResource and row.group:
-        return f"/registry/{row.group}/{row.plural}/"
-    return f"/registry/{row.plural}/"
+    kind_info = kind_by_name(kind)
+    if kind_info.cls is CustomResource and kind_info.group:
+        return f"/registry/{kind_info.group}/{kind_info.plural}/"
+    return f"/registry/{kind_info.plural}/"
 
 
 def store_key(kind: str, key: str) -> str:
@@ -130,9 +134,9 @@ def store_key_of(obj: KubeObject) -> str:
 
 def validate_object(obj: KubeObject) -> Iterator[Cause]:
     """Yield the validation errors of a defaulted object."""
-    row = kind_by_name(obj.kind)
-    yield from validation.validate_object_meta(obj, row.validate_name)
-    yield from row.validate(obj)
+    kind_info = kind_by_name(obj.kind)
+    yield from validation.validate_object_meta(obj, kind_info.validate_name)
+    yield from kind_info.validate(obj)
 
 
 def validate_object_create(obj: KubeObject) -> Iterator[Cause]:
@@ -144,9 +148,9 @@ def validate_object_create(obj: KubeObject) -> Iterator[Cause]:
 def validate_object_update(old: KubeObject, new: KubeObject) -> Iterator[Cause]:
     """Yield the validation errors of an update, including changes to immutable fields."""
     yield from validate_object(new)
-    row = kind_by_name(old.kind)
-    yield from row.validate_change(old, new)
-    yield from validation.validate_immutable_fields(old, new, row.immutable)
+    kind_info = kind_by_name(old.kind)
+    yield from kind_info.validate_change(old, new)
+    yield from validation.validate_immutable_fields(old, new, kind_info.immutable)
 
 
 def owner_reference_kind(owner: OwnerReference) -> str:

@@ -26,24 +26,28 @@ def merge_label_keys(
     """
     if selector is None:
         return None
-    wanted = (Requirement(key, operator, (labels[key],)) for key in keys if key in labels)
-    more = [each for each in wanted if each not in selector.match_expressions]
-    if not more:
+    requirements = (Requirement(key, operator, (labels[key],)) for key in keys if key in labels)
+    missing = [each for each in requirements if each not in selector.match_expressions]
+    if not missing:
         return selector
-    return evolve(selector, match_expressions=(*selector.match_expressions, *more))
+    return evolve(selector, match_expressions=(*selector.match_expressions, *missing))
 
 
 def validate_label_key_conflicts(pod: Pod) -> Iterator[Cause]:
     """Validate that no key of ``matchLabelKeys`` would be in a selector twice after the merge."""
     labels, affinity = pod.metadata.labels, pod.spec.affinity or Affinity()
-    found = [
+    # (field path, selector, matchLabelKeys) of each spread constraint and affinity term.
+    selectors = [
         (f"spec.topologySpreadConstraints[{number}]", each.label_selector, each.match_label_keys)
         for number, each in enumerate(pod.spec.topology_spread_constraints)
     ]
-    both = {"podAffinity": affinity.pod_affinity, "podAntiAffinity": affinity.pod_anti_affinity}
-    for name, terms in both.items():
+    rules_by_field = {
+        "podAffinity": affinity.pod_affinity,
+        "podAntiAffinity": affinity.pod_anti_affinity,
+    }
+    for name, terms in rules_by_field.items():
         if terms is not None:
-            found += (
+            selectors += (
                 (
                     f"spec.affinity.{name}",
                     term.label_selector,
@@ -51,7 +55,7 @@ def validate_label_key_conflicts(pod: Pod) -> Iterator[Cause]:
                 )
                 for term in (*terms.required, *(each.pod_affinity_term for each in terms.preferred))
             )
-    for path, selector, keys in found:
+    for path, selector, keys in selectors:
         merged = merge_label_keys(selector, keys, "In", labels) or LabelSelector()
         used = [*merged.match_labels, *(each.key for each in merged.match_expressions)]
         for key in keys:

@@ -35,15 +35,18 @@ def validate_one_of(value: str | None, known: tuple[str, ...], path: str) -> Cau
 
 
 def validate_format(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
-    """Validate a string with a check from ``name_formats``. None means unset and is accepted."""
-    if isinstance(text, str) and (why := wrong(text)) is not None:
-        yield Cause(path, INVALID, f"{text!r}: {why}")
+    """Validate a string's format. None means unset and is accepted.
+
+    ``wrong`` is a format check, such as ``dns_label_error``, that returns an error message or None.
+    """
+    if isinstance(text, str) and (error := wrong(text)) is not None:
+        yield Cause(path, INVALID, f"{text!r}: {error}")
 
 
 def validate_required(
     text: str, path: str, wrong: Callable[[str], str | None] | None = None
 ) -> Causes:
-    """Validate that a required string is set and passes the optional format check."""
+    """Validate that a required string is set and passes the optional format check ``wrong``."""
     if not text:
         yield Cause(path, REQUIRED, "the field is missing")
     elif wrong is not None:
@@ -52,8 +55,8 @@ def validate_required(
 
 def validate_label_key(key: str, path: str) -> Causes:
     """Validate a label key."""
-    if (why := not_a_key(key)) is not None:
-        yield Cause(path, INVALID, f"{key!r}: {why}")
+    if (error := not_a_key(key)) is not None:
+        yield Cause(path, INVALID, f"{key!r}: {error}")
         if not key.rpartition("/")[2]:
             yield Cause(path, INVALID, f"{key!r}: expected a name like 'app' or 'example.com/app'")
 
@@ -62,8 +65,8 @@ def validate_labels(labels: Mapping[str, str], path: str) -> Causes:
     """Validate the keys and values of labels."""
     for key, value in labels.items():
         yield from validate_label_key(key, path)
-        if (why := label_value_error(value)) is not None:
-            yield Cause(path, INVALID, f"the label {key!r}, {value!r}: {why}")
+        if (error := label_value_error(value)) is not None:
+            yield Cause(path, INVALID, f"the label {key!r}, {value!r}: {error}")
 
 
 def validate_label_selector(selector: LabelSelector, path: str) -> Causes:
@@ -78,23 +81,25 @@ def validate_selector_requirements(
     given: Iterable[Requirement], path: str, *, numbers: bool = False
 ) -> Causes:
     """Validate selector requirements. ``numbers`` also allows the operators Gt and Lt."""
-    for number, each in enumerate(given):
-        at = f"{path}[{number}]"
-        if each.operator in ("In", "NotIn"):
-            if not each.values:
-                what = "must be specified when `operator` is 'In' or 'NotIn'"
-                yield Cause(f"{at}.values", REQUIRED, what)
-        elif each.operator in ("Exists", "DoesNotExist"):
-            if each.values:
-                what = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
-                yield Cause(f"{at}.values", FORBIDDEN, what)
-        elif numbers and each.operator in ("Gt", "Lt"):
-            if len(each.values) != 1:
-                what = "must be specified single value when `operator` is 'Lt' or 'Gt'"
-                yield Cause(f"{at}.values", REQUIRED, what)
+    for number, requirement in enumerate(given):
+        item_path = f"{path}[{number}]"
+        if requirement.operator in ("In", "NotIn"):
+            if not requirement.values:
+                message = "must be specified when `operator` is 'In' or 'NotIn'"
+                yield Cause(f"{item_path}.values", REQUIRED, message)
+        elif requirement.operator in ("Exists", "DoesNotExist"):
+            if requirement.values:
+                message = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
+                yield Cause(f"{item_path}.values", FORBIDDEN, message)
+        elif numbers and requirement.operator in ("Gt", "Lt"):
+            if len(requirement.values) != 1:
+                message = "must be specified single value when `operator` is 'Lt' or 'Gt'"
+                yield Cause(f"{item_path}.values", REQUIRED, message)
         else:
-            what = f"{each.operator!r} is not a valid selector operator"
-            yield Cause(f"{at}.operator", INVALID, what)
-        yield from validate_label_key(each.key, f"{at}.key")
-        for place, value in enumerate(each.values if each.operator not in ("Gt", "Lt") else ()):
-            yield from validate_format(value, label_value_error, f"{at}.values[{place}]")
+            message = f"{requirement.operator!r} is not a valid selector operator"
+            yield Cause(f"{item_path}.operator", INVALID, message)
+        yield from validate_label_key(requirement.key, f"{item_path}.key")
+        for index, value in enumerate(
+            requirement.values if requirement.operator not in ("Gt", "Lt") else ()
+        ):
+            yield from validate_format(value, label_value_error, f"{item_path}.values[{index}]")

@@ -1,7 +1,8 @@
 """Object metadata: ObjectMeta, owner references, conditions and object keys.
 
 Models ``ObjectMeta`` (apimachinery ``meta/v1/types.go``). Fields have their Kubernetes names in
-snake_case. Times are seconds on the writer's clock.
+snake_case. Times are seconds on the writer's clock; ``model/semantic_types.py`` explains their
+types, such as ``Moment`` and ``Stamp``.
 
 The resourceVersion is *not* a field. It is the ``mod_revision`` of the object's key in the store,
 and clients receive it alongside the object. A resourceVersion or managedFields in ``rest`` is only

@@ -25,7 +25,10 @@ _match_qualified = lru_cache(1024)(_QUALIFIED_NAME_RE.match)
 
 
 def dns_subdomain_error(text: str, most: int = 253) -> str | None:
-    """Check for a lowercase RFC 1123 subdomain, the format of most object names."""
+    """Check for a lowercase RFC 1123 subdomain, the format of most object names.
+
+    ``most`` is the maximum length.
+    """
     if len(text) > most:
         return f"must be no more than {most} characters"
     if _match_subdomain(text):
@@ -37,7 +40,10 @@ def dns_subdomain_error(text: str, most: int = 253) -> str | None:
 
 
 def dns_label_error(text: str, most: int = 63) -> str | None:
-    """Check for a lowercase RFC 1123 label, the format of namespace and container names."""
+    """Check for a lowercase RFC 1123 label, the format of namespace and container names.
+
+    ``most`` is the maximum length.
+    """
     if len(text) > most:
         return f"must be no more than {most} characters"
     if _match_label(text):

@@ -68,8 +68,8 @@ def set_network_policy_defaults(obj: NetworkPolicy) -> NetworkPolicy:
             spec = spec.set(direction, rules)
     if "podSelector" not in spec:
         spec = spec.set("podSelector", FrozenMap())
-    done: NetworkPolicy = with_explicit_defaults(evolve(obj, spec=evolve(obj.spec, rest=spec)))
-    return done
+    defaulted: NetworkPolicy = with_explicit_defaults(evolve(obj, spec=evolve(obj.spec, rest=spec)))
+    return defaulted
 
 
 def _default_port_protocols(rule: UntypedFields) -> UntypedFields:
@@ -84,21 +84,21 @@ def validate_network_policy(obj: NetworkPolicy) -> Causes:
     """Validate a NetworkPolicy."""
     spec = obj.spec.rest
     yield from _validate_selector_field(spec, "podSelector", "spec")
-    for direction, peers in _DIRECTION_PEER_FIELDS:
+    for direction, peers_field in _DIRECTION_PEER_FIELDS:
         for number, rule in enumerate_list_field(spec, direction):
-            at = f"spec.{direction}[{number}]"
-            for place, port in enumerate_list_field(rule, "ports"):
-                yield from _validate_policy_port(port, f"{at}.ports[{place}]")
-            for place, peer in enumerate_list_field(rule, peers):
-                yield from _validate_peer(peer, f"{at}.{peers}[{place}]")
+            rule_path = f"spec.{direction}[{number}]"
+            for index, port in enumerate_list_field(rule, "ports"):
+                yield from _validate_policy_port(port, f"{rule_path}.ports[{index}]")
+            for index, peer in enumerate_list_field(rule, peers_field):
+                yield from _validate_peer(peer, f"{rule_path}.{peers_field}[{index}]")
     types = spec.get("policyTypes") or ()
     if len(types) > len(_DIRECTION_PEER_FIELDS):
         yield Cause("spec.policyTypes", INVALID, "may not specify more than two policyTypes")
         return
     for number, each in enumerate(types):
         if each not in ("Ingress", "Egress"):
-            what = f"expected Ingress or Egress, found {each!r}"
-            yield Cause(f"spec.policyTypes[{number}]", NOT_SUPPORTED, what)
+            message = f"expected Ingress or Egress, found {each!r}"
+            yield Cause(f"spec.policyTypes[{number}]", NOT_SUPPORTED, message)
 
 
 def _validate_selector_field(parent: UntypedFields, key: str, path: str) -> Causes:
@@ -111,8 +111,8 @@ def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
     if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
         yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
-    if isinstance(port, str) and (why := port_name_error(port)) is not None:
-        yield Cause(f"{path}.port", INVALID, f"{port!r}: {why}")
+    if isinstance(port, str) and (error := port_name_error(port)) is not None:
+        yield Cause(f"{path}.port", INVALID, f"{port!r}: {error}")
     elif isinstance(port, int) and not 1 <= port <= 65535:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
     if end_port is not None and not isinstance(port, int):
@@ -126,15 +126,17 @@ def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
 
 def _validate_peer(peer: UntypedFields, path: str) -> Causes:
     """Validate a peer: a pod selector, a namespace selector, both, or an IP block."""
-    given = [key for key in ("podSelector", "namespaceSelector") if peer.get(key) is not None]
-    for key in given:
+    selector_fields = [
+        key for key in ("podSelector", "namespaceSelector") if peer.get(key) is not None
+    ]
+    for key in selector_fields:
         yield from _validate_selector_field(peer, key, path)
     if peer.get("ipBlock") is None:
-        if not given:
+        if not selector_fields:
             yield Cause(path, REQUIRED, "must specify a peer")
         return
     yield from _validate_ip_block(nested_object(peer, "ipBlock"), f"{path}.ipBlock")
-    if given:
+    if selector_fields:
         yield Cause(path, FORBIDDEN, "may not specify both ipBlock and another peer")
 
 
@@ -143,16 +145,16 @@ def _validate_ip_block(block: UntypedFields, path: str) -> Causes:
     if not text:
         yield Cause(f"{path}.cidr", REQUIRED, "the field is missing")
         return
-    whole = _parse_cidr(text)
-    if whole is None:
+    network = _parse_cidr(text)
+    if network is None:
         yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
-        part = _parse_cidr(str(each))
-        if part is None:
-            what = f"{each!r}: expected a CIDR like 10.9.8.0/24"
-            yield Cause(f"{path}.except[{number}]", INVALID, what)
-        elif part.network_address not in whole or part.prefixlen <= whole.prefixlen:
+        excepted = _parse_cidr(str(each))
+        if excepted is None:
+            message = f"{each!r}: expected a CIDR like 10.9.8.0/24"
+            yield Cause(f"{path}.except[{number}]", INVALID, message)
+        elif excepted.network_address not in network or excepted.prefixlen <= network.prefixlen:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")
 
 
@@ -166,17 +168,18 @@ def _parse_cidr(text: str) -> IPv4Network | IPv6Network | None:
 def validate_ingress_class(obj: IngressClass) -> Causes:
     """Validate an IngressClass. Its controller must be a domain-prefixed path."""
     controller = string_field(obj.spec.rest, "controller")
-    domain, slash, place = controller.partition("/")
+    domain, slash, controller_path = controller.partition("/")
     if not controller:
         yield Cause("spec.controller", REQUIRED, "the field is missing")
     elif len(controller) > 250:
         yield Cause("spec.controller", "FieldValueTooLong", "must have at most 250 bytes")
-    elif not slash or not place or dns_subdomain_error(domain) is not None:
-        what = 'must be a domain-prefixed path (such as "acme.io/foo")'
-        yield Cause("spec.controller", INVALID, what)
+    elif not slash or not controller_path or dns_subdomain_error(domain) is not None:
+        message = 'must be a domain-prefixed path (such as "acme.io/foo")'
+        yield Cause("spec.controller", INVALID, message)
 
     parameters = obj.spec.rest.get("parameters")
     if parameters is not None:
+        # The namespace is required only if the scope is Namespace.
         for key in ("kind", "name", *["namespace"] * (parameters.get("scope") == "Namespace")):
             yield from validate_required(string_field(parameters, key), f"spec.parameters.{key}")
         yield from validate_one_of(

@@ -35,40 +35,40 @@ def validate_ingress(obj: Ingress) -> Causes:
     """Validate an Ingress."""
     spec = obj.spec.rest
     if not spec.get("rules") and spec.get("defaultBackend") is None:
-        what = "either `defaultBackend` or `rules` must be specified"
-        yield Cause("spec", INVALID, what)
+        message = "either `defaultBackend` or `rules` must be specified"
+        yield Cause("spec", INVALID, message)
     if spec.get("defaultBackend") is not None:
         yield from _validate_ingress_backend(
             nested_object(spec, "defaultBackend"), "spec.defaultBackend"
         )
     for number, rule in enumerate_list_field(spec, "rules"):
-        at, host = f"spec.rules[{number}]", string_field(rule, "host")
-        yield from _validate_ingress_host(host, f"{at}.host")
+        item_path, host = f"spec.rules[{number}]", string_field(rule, "host")
+        yield from _validate_ingress_host(host, f"{item_path}.host")
         if rule.get("http") is None:
             continue
         if not nested_object(rule, "http").get("paths"):
-            yield Cause(f"{at}.http.paths", REQUIRED, "the field is missing")
+            yield Cause(f"{item_path}.http.paths", REQUIRED, "the field is missing")
         for position, http_path in enumerate_list_field(nested_object(rule, "http"), "paths"):
-            yield from _validate_http_ingress_path(http_path, f"{at}.http.paths[{position}]")
+            yield from _validate_http_ingress_path(http_path, f"{item_path}.http.paths[{position}]")
     yield from validate_format(
         spec.get("ingressClassName"), dns_subdomain_error, "spec.ingressClassName"
     )
     for number, tls in enumerate_list_field(spec, "tls"):
-        at = f"spec.tls[{number}]"
+        item_path = f"spec.tls[{number}]"
         yield from validate_format(
-            tls.get("secretName") or None, dns_subdomain_error, f"{at}.secretName"
+            tls.get("secretName") or None, dns_subdomain_error, f"{item_path}.secretName"
         )
-        for place, host in enumerate(tls.get("hosts") or ()):
+        for index, host in enumerate(tls.get("hosts") or ()):
             yield from validate_format(
-                str(host).removeprefix("*."), dns_subdomain_error, f"{at}.hosts[{place}]"
+                str(host).removeprefix("*."), dns_subdomain_error, f"{item_path}.hosts[{index}]"
             )
 
 
 def _validate_ingress_host(host: str, path: str) -> Causes:
     if host and ip_address_error(host) is None:
         yield Cause(path, INVALID, "must be a DNS name, not an IP address")
-    elif host and (why := dns_subdomain_error(host.removeprefix("*."))) is not None:
-        yield Cause(path, INVALID, f"{host!r}: {why}")
+    elif host and (error := dns_subdomain_error(host.removeprefix("*."))) is not None:
+        yield Cause(path, INVALID, f"{host!r}: {error}")
 
 
 _INVALID_PATH_SEQUENCES = ("//", "/./", "/../", "%2f", "%2F")
@@ -81,8 +81,8 @@ def _validate_http_ingress_path(http_path: UntypedFields, path: str) -> Causes:
         yield Cause(f"{path}.pathType", REQUIRED, "pathType must be specified")
         return
     if type not in ("Exact", "Prefix", "ImplementationSpecific"):
-        what = f"expected Exact, Prefix or ImplementationSpecific, found {type!r}"
-        yield Cause(f"{path}.pathType", NOT_SUPPORTED, what)
+        message = f"expected Exact, Prefix or ImplementationSpecific, found {type!r}"
+        yield Cause(f"{path}.pathType", NOT_SUPPORTED, message)
     is_standard_type = type in ("Exact", "Prefix")
     if not url_path.startswith("/") and (url_path or is_standard_type):
         yield Cause(f"{path}.path", INVALID, f"must be an absolute path, found {url_path!r}")
@@ -109,12 +109,12 @@ def _validate_ingress_backend(backend: UntypedFields, path: str) -> Causes:
     )
     if not name:
         yield Cause(f"{path}.service.name", REQUIRED, "the field is missing")
-    elif (why := dns_label_error(name)) is not None:
-        yield Cause(f"{path}.service.name", INVALID, f"{name!r}: {why}")
+    elif (error := dns_label_error(name)) is not None:
+        yield Cause(f"{path}.service.name", INVALID, f"{name!r}: {error}")
     if port_name and number:
         yield Cause(path, INVALID, "cannot set both port name & port number")
-    elif port_name and (why := port_name_error(port_name)) is not None:
-        yield Cause(f"{path}.service.port.name", INVALID, f"{port_name!r}: {why}")
+    elif port_name and (error := port_name_error(port_name)) is not None:
+        yield Cause(f"{path}.service.port.name", INVALID, f"{port_name!r}: {error}")
     elif number:
         yield from validate_port_number(number, f"{path}.service.port.number")
     elif not port_name:
@@ -137,9 +137,9 @@ def validate_endpoint_slice(obj: EndpointSlice) -> Causes:
 
     The limit of 1,000 endpoints per slice is not checked here.
     """
-    at, type = "discovery/v1/EndpointSlice", obj.address_type
+    item_path, type = "discovery/v1/EndpointSlice", obj.address_type
     yield from (
-        validate_schema_enum(type, at, "addressType", "addressType")
+        validate_schema_enum(type, item_path, "addressType", "addressType")
         if type
         else validate_required("", "addressType")
     )
@@ -151,17 +151,22 @@ def validate_endpoint_slice(obj: EndpointSlice) -> Causes:
         if any(each.name == port.name for each in obj.ports[:number]):
             yield Cause(f"ports[{number}].name", DUPLICATE, f"{port.name!r} is given twice")
     for number, endpoint in enumerate(obj.endpoints):
-        at, node = f"endpoints[{number}]", endpoint.node_name or endpoint.rest.get("nodeName")
-        yield from validate_format(node, dns_subdomain_error, f"{at}.nodeName")
-        yield from validate_format(endpoint.rest.get("hostname"), dns_label_error, f"{at}.hostname")
+        item_path, node = (
+            f"endpoints[{number}]",
+            endpoint.node_name or endpoint.rest.get("nodeName"),
+        )
+        yield from validate_format(node, dns_subdomain_error, f"{item_path}.nodeName")
+        yield from validate_format(
+            endpoint.rest.get("hostname"), dns_label_error, f"{item_path}.hostname"
+        )
         path = f"endpoints[{number}].addresses"
         if not endpoint.addresses:
             yield Cause(path, REQUIRED, "must contain at least 1 address")
-        for place, address in enumerate(endpoint.addresses):
+        for index, address in enumerate(endpoint.addresses):
             check_format = dns_subdomain_error if type == "FQDN" else ip_address_error
             if type == "IPv4" and ":" in address:
-                yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: must be an IPv4 address")
+                yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: must be an IPv4 address")
             elif type == "IPv6" and "." in address and ":" not in address:
-                yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: must be an IPv6 address")
-            elif (why := check_format(address)) is not None:
-                yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: {why}")
+                yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: must be an IPv6 address")
+            elif (error := check_format(address)) is not None:
+                yield Cause(f"{path}[{index}]", INVALID, f"{address!r}: {error}")

@@ -28,8 +28,9 @@ def kind_from_type_meta(
 ) -> Kind:
     """Return the :class:`Kind` that the JSON data declares, or raise :class:`Undecodable`.
 
-    With ``undefined``, a custom kind without a definition is also accepted if its group is a domain
-    name or it declares no group (``apiVersion: ""``).
+    ``defined`` holds the custom kinds that have a CustomResourceDefinition. With ``undefined``, a
+    custom kind without one is also accepted if its group is a domain name or it declares no group
+    (``apiVersion: ""``).
     """
     if not isinstance(data, dict):
         raise Undecodable("", TYPE_INVALID, "expected an object with apiVersion, kind and metadata")
@@ -44,19 +45,19 @@ def kind_from_type_meta(
             )
         values.append(value)
     api_version, kind = values
-    row = find_kind(api_version, kind, defined)
-    if row is None and undefined and "." in api_version.partition("/")[0]:
-        row = kind_by_name(f"{kind}.{api_version.partition('/')[0]}")
-    if row is None:
+    kind_info = find_kind(api_version, kind, defined)
+    if kind_info is None and undefined and "." in api_version.partition("/")[0]:
+        kind_info = kind_by_name(f"{kind}.{api_version.partition('/')[0]}")
+    if kind_info is None:
         raise Undecodable("kind", INVALID, _unknown_kind_message(api_version, kind))
-    return row
+    return kind_info
 
 
 def _unknown_kind_message(api_version: str, kind: str) -> str:
     """Return the error message for an unknown kind, with a suggested correction."""
-    known = KINDS.get(kind)
-    if known is not None:
-        return f"there is no {kind} in {api_version!r}; did you mean {known.api_version!r}?"
+    built_in = KINDS.get(kind)
+    if built_in is not None:
+        return f"there is no {kind} in {api_version!r}; did you mean {built_in.api_version!r}?"
     return f"unknown kind {kind!r} in {api_version!r}{did_you_mean(kind, KINDS)}"
 
 
@@ -94,21 +95,21 @@ def decode_object(
 
 def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
     """Encode an API object as JSON data. With ``terse``, default values are omitted."""
-    row = kind_by_name(obj.kind)
-    head: dict[str, Any] = {"apiVersion": row.api_version, "kind": row.kind}
+    kind_info = kind_by_name(obj.kind)
+    type_meta: dict[str, Any] = {"apiVersion": kind_info.api_version, "kind": kind_info.kind}
     body = encode(obj, terse)
     if isinstance(obj, CustomResource):
         del body["customKind"]
-        head["apiVersion"] = obj.api_version
+        type_meta["apiVersion"] = obj.api_version
         body.pop("apiVersion", None)
     for key in _TYPE_META_FIELDS:
         override = obj.rest.get(key)
         if override is ABSENT:
-            del head[key]
+            del type_meta[key]
             body.pop(key, None)
         elif override is not None:
-            head[key] = override
-    return head | body
+            type_meta[key] = override
+    return type_meta | body
 
 
 _UNSTORED_METADATA_FIELDS = ("resourceVersion", "selfLink")

@@ -36,24 +36,24 @@ def validate_toleration(toleration: Toleration, path: str) -> Causes:
     if toleration.key:
         yield from validate_label_key(toleration.key, f"{path}.key")
     elif toleration.operator != "Exists":
-        what = 'operator must be Exists when `key` is empty, which means "match all values"'
-        yield Cause(f"{path}.operator", INVALID, what)
+        message = 'operator must be Exists when `key` is empty, which means "match all values"'
+        yield Cause(f"{path}.operator", INVALID, message)
     if toleration.toleration_seconds is not None and toleration.effect != "NoExecute":
-        what = "effect must be 'NoExecute' when `tolerationSeconds` is set"
-        yield Cause(f"{path}.effect", INVALID, what)
+        message = "effect must be 'NoExecute' when `tolerationSeconds` is set"
+        yield Cause(f"{path}.effect", INVALID, message)
     if toleration.operator == "Exists":
         if toleration.value:
-            what = "value must be empty when `operator` is 'Exists'"
-            yield Cause(f"{path}.operator", INVALID, what)
+            message = "value must be empty when `operator` is 'Exists'"
+            yield Cause(f"{path}.operator", INVALID, message)
     elif toleration.operator not in ("Equal", ""):
-        what = f"expected Equal or Exists, found {toleration.operator!r}"
+        message = f"expected Equal or Exists, found {toleration.operator!r}"
         if toleration.operator in ("Lt", "Gt"):
-            what += gate_hint("TaintTolerationComparisonOperators")
-            yield FeatureGateCause(f"{path}.operator", NOT_SUPPORTED, what)
+            message += gate_hint("TaintTolerationComparisonOperators")
+            yield FeatureGateCause(f"{path}.operator", NOT_SUPPORTED, message)
         else:
-            yield Cause(f"{path}.operator", NOT_SUPPORTED, what)
-    elif (why := label_value_error(toleration.value)) is not None:
-        yield Cause(f"{path}.operator", INVALID, f"{toleration.value!r}: {why}")
+            yield Cause(f"{path}.operator", NOT_SUPPORTED, message)
+    elif (error := label_value_error(toleration.value)) is not None:
+        yield Cause(f"{path}.operator", INVALID, f"{toleration.value!r}: {error}")
     if toleration.effect:
         yield from validate_schema_enum(
             toleration.effect, "core/v1/Toleration", "effect", f"{path}.effect"
@@ -67,8 +67,8 @@ def validate_topology_spread(constraints: Iterable[TopologySpreadConstraint], pa
     for number, key in enumerate(keys):
         yield from _validate_spread_constraint(items[number], f"{path}[{number}]")
         if key in keys[number + 1 :]:
-            what = f"{key[1]} over {key[0]} is given twice"
-            yield Cause(f"{path}[{number}].{{topologyKey, whenUnsatisfiable}}", DUPLICATE, what)
+            message = f"{key[1]} over {key[0]} is given twice"
+            yield Cause(f"{path}[{number}].{{topologyKey, whenUnsatisfiable}}", DUPLICATE, message)
 
 
 def _validate_spread_constraint(constraint: TopologySpreadConstraint, path: str) -> Causes:
@@ -101,29 +101,29 @@ def validate_affinity(affinity: Affinity, path: str) -> Causes:
     """Validate a pod's required and preferred affinity terms."""
     terms = affinity.node
     if terms is not None:
-        at = f"{path}.nodeAffinity.{_REQUIRED_TERMS_FIELD}.nodeSelectorTerms"
+        field_path = f"{path}.nodeAffinity.{_REQUIRED_TERMS_FIELD}.nodeSelectorTerms"
         if not terms:
-            yield Cause(at, REQUIRED, "must have at least one node selector term")
+            yield Cause(field_path, REQUIRED, "must have at least one node selector term")
         for number, term in enumerate(terms):
-            yield from _validate_node_selector_term(term, f"{at}[{number}]")
+            yield from _validate_node_selector_term(term, f"{field_path}[{number}]")
     for name, pod_terms in (("podAffinity", affinity.pod), ("podAntiAffinity", affinity.pod_anti)):
         for number, pod_term in enumerate(pod_terms):
             yield from _validate_pod_affinity_term(
                 pod_term, f"{path}.{name}.{_REQUIRED_TERMS_FIELD}[{number}]"
             )
     for number, preferred in enumerate(affinity.preferred_nodes):
-        at = f"{path}.nodeAffinity.{_PREFERRED_TERMS_FIELD}[{number}]"
-        yield from _validate_term_weight(preferred.weight, at)
-        yield from _validate_node_selector_term(preferred.preference, f"{at}.preference")
+        field_path = f"{path}.nodeAffinity.{_PREFERRED_TERMS_FIELD}[{number}]"
+        yield from _validate_term_weight(preferred.weight, field_path)
+        yield from _validate_node_selector_term(preferred.preference, f"{field_path}.preference")
     for name, pod_affinity in (
         ("podAffinity", affinity.pod_affinity),
         ("podAntiAffinity", affinity.pod_anti_affinity),
     ):
         for number, weighted in enumerate(() if pod_affinity is None else pod_affinity.preferred):
-            at = f"{path}.{name}.{_PREFERRED_TERMS_FIELD}[{number}]"
-            yield from _validate_term_weight(weighted.weight, at)
+            field_path = f"{path}.{name}.{_PREFERRED_TERMS_FIELD}[{number}]"
+            yield from _validate_term_weight(weighted.weight, field_path)
             yield from _validate_pod_affinity_term(
-                weighted.pod_affinity_term, f"{at}.podAffinityTerm"
+                weighted.pod_affinity_term, f"{field_path}.podAffinityTerm"
             )
 
 
@@ -136,27 +136,33 @@ def _validate_node_selector_term(term: NodeSelectorTerm, path: str) -> Causes:
     yield from validate_selector_requirements(
         term.match_expressions, f"{path}.matchExpressions", numbers=True
     )
-    for number, each in enumerate(term.match_fields):
-        at = f"{path}.matchFields[{number}]"
-        if each.operator not in ("In", "NotIn"):
-            what = f"{each.operator!r} is not a valid selector operator"
-            yield Cause(f"{at}.operator", INVALID, what)
-        elif len(each.values) != 1:
-            yield Cause(f"{at}.values", REQUIRED, "must be only one value for node field selector")
-        if each.key != "metadata.name":
-            yield Cause(f"{at}.key", INVALID, f"{each.key!r} is not a valid field selector key")
+    for number, requirement in enumerate(term.match_fields):
+        item_path = f"{path}.matchFields[{number}]"
+        if requirement.operator not in ("In", "NotIn"):
+            message = f"{requirement.operator!r} is not a valid selector operator"
+            yield Cause(f"{item_path}.operator", INVALID, message)
+        elif len(requirement.values) != 1:
+            yield Cause(
+                f"{item_path}.values", REQUIRED, "must be only one value for node field selector"
+            )
+        if requirement.key != "metadata.name":
+            yield Cause(
+                f"{item_path}.key",
+                INVALID,
+                f"{requirement.key!r} is not a valid field selector key",
+            )
             continue
-        for place, value in enumerate(each.values):
-            if (why := dns_subdomain_error(value)) is not None:
-                yield Cause(f"{at}.values[{place}]", INVALID, f"{value!r}: {why}")
+        for index, value in enumerate(requirement.values):
+            if (error := dns_subdomain_error(value)) is not None:
+                yield Cause(f"{item_path}.values[{index}]", INVALID, f"{value!r}: {error}")
 
 
 def _validate_pod_affinity_term(term: PodAffinityTerm, path: str) -> Causes:
     if term.label_selector is not None:
         yield from validate_label_selector(term.label_selector, f"{path}.labelSelector")
     for name in term.namespaces:
-        if (why := dns_label_error(name)) is not None:
-            yield Cause(f"{path}.namespace", INVALID, f"{name!r}: {why}")
+        if (error := dns_label_error(name)) is not None:
+            yield Cause(f"{path}.namespace", INVALID, f"{name!r}: {error}")
     if not term.topology_key:
         yield Cause(f"{path}.topologyKey", REQUIRED, "can not be empty")
     yield from validate_label_key(term.topology_key, f"{path}.topologyKey")

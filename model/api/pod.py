@@ -2,7 +2,8 @@
 
 Models the parts of ``Pod`` (core/v1 ``types.go``) that the scheduler, the controllers and the
 kubelet read. Resource amounts are integers: ``cpu`` in millicores, ``memory`` in bytes, and other
-resources in their own unit. Volumes are stored as uninterpreted JSON.
+resources in their own unit. In each class, ``rest`` holds the JSON fields that have no attribute,
+such as volumes, and ``IMPLIED`` their defaults (see ``json_mapping``).
 """
 
 from __future__ import annotations
@@ -307,9 +308,9 @@ def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
 
 def seconds_until_available(pods: Iterable[Pod], min_ready_seconds: int, now: int) -> int | None:
     """Return the seconds until the next ready pod becomes available, or None if none is due."""
-    since = (pod.status.ready_since or 0 for pod in pods if pod.status.ready)
-    left = [each + min_ready_seconds - now for each in since] if min_ready_seconds else []
-    return min((each for each in left if each > 0), default=None)
+    ready_times = (pod.status.ready_since or 0 for pod in pods if pod.status.ready)
+    delays = [each + min_ready_seconds - now for each in ready_times] if min_ready_seconds else []
+    return min((each for each in delays if each > 0), default=None)
 
 
 def node_name_of(pod: Pod) -> str:

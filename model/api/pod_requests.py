@@ -29,11 +29,11 @@ def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     sidecars: dict[str, int] = {}
     init_peak: dict[str, int] = {}
     for container in spec.init_containers:
-        at_once = dict(sidecars)
-        _add_resources(at_once, container.requests)
+        concurrent = dict(sidecars)
+        _add_resources(concurrent, container.requests)
         if container.restart_policy == "Always":
-            sidecars = at_once
-        for name, amount in at_once.items():
+            sidecars = concurrent
+        for name, amount in concurrent.items():
             init_peak[name] = max(init_peak.get(name, 0), amount)
     _add_resources(running, sidecars)
     total = {
@@ -45,6 +45,6 @@ def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     return FrozenMap(total)
 
 
-def _add_resources(total: dict[str, int], more: Mapping[str, int]) -> None:
-    for name, amount in more.items():
+def _add_resources(total: dict[str, int], amounts: Mapping[str, int]) -> None:
+    for name, amount in amounts.items():
         total[name] = total.get(name, 0) + amount

@@ -25,6 +25,7 @@ Causes = Iterator[Cause]
 
 _RESIZE_POLICY_FIELD = "resizePolicy"
 _CONTAINER_LIST_FIELDS = (("containers", "containers"), ("init_containers", "initContainers"))
+"""A pod's container lists, as (attribute name, JSON name)."""
 
 
 def apply_pod_resize(pod: Pod, wanted: Pod) -> Pod:
@@ -58,14 +59,14 @@ def _container_names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
     return tuple(tuple(each.name for each in containers) for containers in groups)
 
 
-def _resize_container(container: Container, wanted: Container) -> Container:
+def _resize_container(container: Container, resized: Container) -> Container:
     rest, policy = (
         container.rest.discard(_RESIZE_POLICY_FIELD),
-        wanted.rest.get(_RESIZE_POLICY_FIELD),
+        resized.rest.get(_RESIZE_POLICY_FIELD),
     )
     if policy:
         rest = rest.set(_RESIZE_POLICY_FIELD, policy)
-    return evolve(container, resources=wanted.resources, rest=rest or NO_UNTYPED_FIELDS)
+    return evolve(container, resources=resized.resources, rest=rest or NO_UNTYPED_FIELDS)
 
 
 def validate_pod_resize(old: Pod, new: Pod) -> Causes:
@@ -86,9 +87,9 @@ def validate_pod_resize(old: Pod, new: Pod) -> Causes:
         pairs = zip(getattr(old_spec, name), getattr(spec, name), strict=True)
         for number, (before, after) in enumerate(pairs):
             if name == "containers" or before.restart_policy == "Always":
-                at = f"spec.{field}[{number}].resources"
+                resources_path = f"spec.{field}[{number}].resources"
                 yield from _forbid_resource_removal(
-                    before.resources, after.resources, at, "resource"
+                    before.resources, after.resources, resources_path, "resource"
                 )
     for before, after in zip(old_spec.containers, spec.containers, strict=True):
         if _changes_non_resizable_fields(before, after):
@@ -96,11 +97,11 @@ def validate_pod_resize(old: Pod, new: Pod) -> Causes:
     for before, after in zip(old_spec.init_containers, spec.init_containers, strict=True):
         if before.restart_policy != "Always":
             if before != after:
-                what = "resources for non-sidecar init containers are immutable"
-                yield Cause("spec", FORBIDDEN, what)
+                message = "resources for non-sidecar init containers are immutable"
+                yield Cause("spec", FORBIDDEN, message)
         elif _changes_non_resizable_fields(before, after):
-            what = "only cpu and memory resources for sidecar containers are mutable"
-            yield Cause("spec", FORBIDDEN, what)
+            message = "only cpu and memory resources for sidecar containers are mutable"
+            yield Cause("spec", FORBIDDEN, message)
 
 
 def _validate_same_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
@@ -113,8 +114,8 @@ def _validate_same_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
             continue
         for number, (old, new) in enumerate(zip(before, after, strict=True)):
             if old.name != new.name:
-                what = f"{field} may not be renamed or reordered on resize"
-                yield Cause(f"spec.{field}[{number}].name", FORBIDDEN, what)
+                message = f"{field} may not be renamed or reordered on resize"
+                yield Cause(f"spec.{field}[{number}].name", FORBIDDEN, message)
 
 
 def _validate_pod_level_resize(
@@ -128,8 +129,8 @@ def _validate_pod_level_resize(
     if old is not None:
         yield from _forbid_resource_removal(before, new, "spec.resources", "pod-level resource")
     if _non_resizable_resources(before) != _non_resizable_resources(new):
-        what = "only cpu and memory resources are mutable at pod-level"
-        yield Cause("spec", FORBIDDEN, what)
+        message = "only cpu and memory resources are mutable at pod-level"
+        yield Cause("spec", FORBIDDEN, message)
 
 
 def _forbid_resource_removal(

@@ -38,11 +38,11 @@ def validate_pod_template(template: PodTemplate, path: str, *, whole: bool = Tru
     """Validate a workload's pod template. For ``whole``, see :func:`validate_pod_spec`."""
     yield from validate_labels(template.labels, f"{path}.labels")
     for key in template.annotations:
-        if (why := qualified_name_error(key.lower())) is not None:
-            yield Cause(f"{path}.annotations", INVALID, f"the annotation {key!r}: {why}")
+        if (error := qualified_name_error(key.lower())) is not None:
+            yield Cause(f"{path}.annotations", INVALID, f"the annotation {key!r}: {error}")
     if template.spec.rest.get("ephemeralContainers"):
-        what = "ephemeral containers not allowed in pod template"
-        yield Cause(f"{path}.spec.ephemeralContainers", FORBIDDEN, what)
+        message = "ephemeral containers not allowed in pod template"
+        yield Cause(f"{path}.spec.ephemeralContainers", FORBIDDEN, message)
     yield from validate_pod_spec(template.spec, f"{path}.spec", whole=whole)
 
 
@@ -61,8 +61,8 @@ def validate_pod_spec(spec: PodSpec, path: str, *, whole: bool = True) -> Causes
         yield from validate_topology_spread(
             spec.topology_spread_constraints, f"{path}.topologySpreadConstraints"
         )
-    if spec.node_name and (why := dns_subdomain_error(spec.node_name)) is not None:
-        yield Cause(f"{path}.nodeName", INVALID, f"{spec.node_name!r}: {why}")
+    if spec.node_name and (error := dns_subdomain_error(spec.node_name)) is not None:
+        yield Cause(f"{path}.nodeName", INVALID, f"{spec.node_name!r}: {error}")
     for number, toleration in enumerate(spec.tolerations):
         yield from validate_toleration(toleration, f"{path}.tolerations[{number}]")
     for name, amount in spec.overhead.items():
@@ -74,6 +74,7 @@ def _validate_containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
         yield Cause(f"{path}.containers", REQUIRED, "expected at least one container")
     volumes = None
     if whole:
+        # An invalid volume is left out, so a mount of it is reported as not found.
         volumes = frozenset(
             string_field(each, "name")
             for _, each in enumerate_list_field(spec.rest, "volumes")
@@ -85,10 +86,14 @@ def _validate_containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
         ("initContainers", spec.init_containers),
     ):
         for number, container in enumerate(containers):
-            at = f"{path}.{field}[{number}]"
-            yield from validate_container(container, volumes, at, first=field == "initContainers")
+            field_path = f"{path}.{field}[{number}]"
+            yield from validate_container(
+                container, volumes, field_path, first=field == "initContainers"
+            )
             if container.name in names:
-                yield Cause(f"{at}.name", DUPLICATE, f"the name {container.name!r} is given twice")
+                yield Cause(
+                    f"{field_path}.name", DUPLICATE, f"the name {container.name!r} is given twice"
+                )
             names.add(container.name)
     if any(container.ports for container in spec.containers):
         yield from _validate_host_ports(spec, f"{path}.containers")
@@ -104,25 +109,27 @@ def validate_sleep_actions(spec: PodSpec, path: str) -> Causes:
             for hook in nested_object(container.rest, "lifecycle"):
                 seconds = nested_object(container.rest, "lifecycle", hook, "sleep").get("seconds")
                 if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
-                    what = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
-                    yield Cause(f"{path}.{field}[{number}].lifecycle.{hook}.sleep", INVALID, what)
+                    message = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
+                    yield Cause(
+                        f"{path}.{field}[{number}].lifecycle.{hook}.sleep", INVALID, message
+                    )
 
 
 def _validate_host_ports(spec: PodSpec, path: str) -> Causes:
     """Validate that host ports are unique, and equal to the container port under hostNetwork."""
-    seen: set[tuple[str, str, int]] = set()
+    used_ports: set[tuple[str, str, int]] = set()
     for position, container in enumerate(spec.containers):
         for number, port in enumerate(container.ports):
             if not port.host_port:
                 continue
-            at = f"{path}[{position}].ports[{number}]"
+            field_path = f"{path}[{position}].ports[{number}]"
             key = (port.protocol, port.host_ip, port.host_port)
-            if key in seen:
-                yield Cause(f"{at}.hostPort", DUPLICATE, f"{port.host_port} is given twice")
-            seen.add(key)
+            if key in used_ports:
+                yield Cause(f"{field_path}.hostPort", DUPLICATE, f"{port.host_port} is given twice")
+            used_ports.add(key)
             if port.host_port != port.container_port and spec.rest.get("hostNetwork") is True:
-                what = "must match `hostPort` when `hostNetwork` is true"
-                yield Cause(f"{at}.containerPort", INVALID, what)
+                message = "must match `hostPort` when `hostNetwork` is true"
+                yield Cause(f"{field_path}.containerPort", INVALID, message)
 
 
 EPHEMERAL_CONTAINERS_FIELD = "ephemeralContainers"
@@ -137,40 +144,40 @@ _NAME_FIELD_FORMATS: dict[str, Callable[[str], str | None]] = {
 }
 
 
-def _validate_untyped_spec_fields(carried: UntypedFields, path: str) -> Causes:
+def _validate_untyped_spec_fields(untyped: UntypedFields, path: str) -> Causes:
     """Validate the uninterpreted fields of a pod spec."""
     yield from validate_untyped_fields(
-        carried.discard(EPHEMERAL_CONTAINERS_FIELD), "core/v1/PodSpec", path
+        untyped.discard(EPHEMERAL_CONTAINERS_FIELD), "core/v1/PodSpec", path
     )
-    seen: set[str] = set()
-    for number, volume in enumerate_list_field(carried, "volumes"):
+    volume_names: set[str] = set()
+    for number, volume in enumerate_list_field(untyped, "volumes"):
         name = string_field(volume, "name")
-        if name and name in seen:
-            what = f"the name {name!r} is given twice"
-            yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, what)
-        seen.add(name)
+        if name and name in volume_names:
+            message = f"the name {name!r} is given twice"
+            yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, message)
+        volume_names.add(name)
     for key, check_format in _NAME_FIELD_FORMATS.items():
-        text = string_field(carried, key)
-        if text and (why := check_format(text)) is not None:
-            yield Cause(f"{path}.{key}", INVALID, f"{text!r}: {why}")
-    deadline = carried.get("activeDeadlineSeconds")
+        text = string_field(untyped, key)
+        if text and (error := check_format(text)) is not None:
+            yield Cause(f"{path}.{key}", INVALID, f"{text!r}: {error}")
+    deadline = untyped.get("activeDeadlineSeconds")
     if isinstance(deadline, int) and not 1 <= deadline < 2**31:
-        what = f"must be between 1 and {2**31 - 1}, inclusive"
-        yield Cause(f"{path}.activeDeadlineSeconds", INVALID, what)
-    if carried.get("dnsPolicy") == "None":
-        dns = carried.get("dnsConfig")
-        at = f"{path}.dnsConfig" if dns is None else f"{path}.dnsConfig.nameservers"
+        message = f"must be between 1 and {2**31 - 1}, inclusive"
+        yield Cause(f"{path}.activeDeadlineSeconds", INVALID, message)
+    if untyped.get("dnsPolicy") == "None":
+        dns = untyped.get("dnsConfig")
+        field_path = f"{path}.dnsConfig" if dns is None else f"{path}.dnsConfig.nameservers"
         if dns is None or not dns.get("nameservers"):
-            what = "must provide at least one DNS nameserver when `dnsPolicy` is None"
-            yield Cause(at, REQUIRED, what)
-    yield from _validate_scheduling_gates(carried, f"{path}.schedulingGates")
-    yield from _validate_host_namespaces(carried, path)
+            message = "must provide at least one DNS nameserver when `dnsPolicy` is None"
+            yield Cause(field_path, REQUIRED, message)
+    yield from _validate_scheduling_gates(untyped, f"{path}.schedulingGates")
+    yield from _validate_host_namespaces(untyped, path)
 
 
-def _validate_scheduling_gates(carried: UntypedFields, path: str) -> Causes:
+def _validate_scheduling_gates(untyped: UntypedFields, path: str) -> Causes:
     """Validate a pod's scheduling gates."""
     gates: set[str] = set()
-    for number, gate in enumerate_list_field(carried, "schedulingGates"):
+    for number, gate in enumerate_list_field(untyped, "schedulingGates"):
         name = string_field(gate, "name")
         yield from validate_label_key(name, f"{path}[{number}]")
         if name in gates:
@@ -178,12 +185,13 @@ def _validate_scheduling_gates(carried: UntypedFields, path: str) -> Causes:
         gates.add(name)
 
 
-def _validate_host_namespaces(carried: UntypedFields, path: str) -> Causes:
+def _validate_host_namespaces(untyped: UntypedFields, path: str) -> Causes:
     """Reject host namespace settings that conflict with shareProcessNamespace or hostUsers."""
-    if carried.get("shareProcessNamespace") is True and carried.get("hostPID") is True:
-        what = "ShareProcessNamespace and HostPID cannot both be enabled"
-        yield Cause(f"{path}.securityContext.shareProcessNamespace", INVALID, what)
-    if carried.get("hostUsers") is False:
+    if untyped.get("shareProcessNamespace") is True and untyped.get("hostPID") is True:
+        message = "ShareProcessNamespace and HostPID cannot both be enabled"
+        yield Cause(f"{path}.securityContext.shareProcessNamespace", INVALID, message)
+    if untyped.get("hostUsers") is False:
+        # Each pair is the JSON field and its spelling in the error's path.
         for key, name in (("hostNetwork",) * 2, ("hostPID", "HostPID"), ("hostIPC", "HostIPC")):
-            if carried.get(key) is True:
+            if untyped.get(key) is True:
                 yield Cause(f"{path}.{name}", FORBIDDEN, "when `pod.Spec.HostUsers` is false")

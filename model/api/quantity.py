@@ -28,7 +28,11 @@ _DECIMAL_SUFFIXES = {
     "P": 15,
     "E": 18,
 }
+"""The power of 10 that each suffix stands for."""
+
 _BINARY_SUFFIXES = {"Ki": 1, "Mi": 2, "Gi": 3, "Ti": 4, "Pi": 5, "Ei": 6}
+"""The power of 1024 that each suffix stands for."""
+
 _MAX_INT64 = 2**63 - 1
 _MAX_DIGITS = 60
 _BYTE_RESOURCES = ("memory", "storage", "ephemeral-storage")
@@ -44,37 +48,38 @@ def parse_quantity(text: str, units: int = 1) -> int:
 
     Raises :class:`NotAQuantity`.
     """
-    found = _QUANTITY_RE.match(text)
-    if found is None:
+    match = _QUANTITY_RE.match(text)
+    if match is None:
         text = text if len(text) <= _MAX_DIGITS else text[:_MAX_DIGITS] + "..."
         raise NotAQuantity(
             f"{text!r} is not a valid quantity; expected a value like 500m, 2, 1.5Gi or 100M"
         )
-    if len(found["number"]) > _MAX_DIGITS:
+    if len(match["number"]) > _MAX_DIGITS:
         raise NotAQuantity(
             f"the quantity is too long ({len(text)} characters); expected a value like 500m or 1Gi"
         )
-    suffix = found["suffix"] or ""
+    suffix = match["suffix"] or ""
     if suffix in _BINARY_SUFFIXES:
         scale = Fraction(1024 ** _BINARY_SUFFIXES[suffix])
     elif suffix in _DECIMAL_SUFFIXES:
         scale = Fraction(10) ** _DECIMAL_SUFFIXES[suffix]
     else:
         scale = Fraction(10) ** int(suffix[1:])
-    number = found["number"]
+    number = match["number"]
     exact = Fraction(number if not number.startswith(".") else "0" + number) * scale
     if exact > _MAX_INT64:
         raise NotAQuantity(f"{text!r} is larger than the largest quantity, 2^63 - 1")
     amount = exact * units
-    whole = -(-amount.numerator // amount.denominator)
-    return -whole if found["sign"] == "-" else whole
+    rounded_up = -(-amount.numerator // amount.denominator)
+    return -rounded_up if match["sign"] == "-" else rounded_up
 
 
 def canonical_quantity(said: Any) -> Any:
     """Return a quantity in canonical form: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
 
-    The canonical form is an integer with the largest possible suffix of the family that the input
-    used. A value that is not a quantity is returned unchanged.
+    ``said`` is the JSON value as the client wrote it. The canonical form is an integer with the
+    largest possible suffix of the family that the input used. A value that is not a quantity is
+    returned unchanged.
     """
     return _canonicalize(said) if type(said) in (str, int, float) else said
 
@@ -83,9 +88,11 @@ def canonical_quantity(said: Any) -> Any:
 def _canonicalize(value: str | float) -> str | float:
     try:
         text = str(value)
+        # The value is number * 10**power; nano is the smallest suffix.
         number, power = parse_quantity(text, 10**9), -9
     except ValueError:
         return value
+    # A binary suffix is kept only for a whole number of at least 1024.
     if not number or (text.endswith("i") and not number % 10**9 and abs(number) >= 1024 * 10**9):
         return format_bytes(number // 10**9)
     while not number % 1000:

@@ -186,6 +186,7 @@ class Queries:
         name = node if isinstance(node, str) else node.metadata.name
         pods = tuple([pod for pod in self._list(Pod) if pod.spec.node_name == name])
         if not pods and node and isinstance(node, str) and self._can_list(Node.kind):
+            # Called only to raise if no such node is known.
             self._resolve(name, None, (Node.kind,))
         return pods
 
@@ -211,14 +212,14 @@ class Queries:
         return _endpoints_by_service(slices).get(key_of(found), ()) if found else ()
 
     def _resolve(
-        self, given: KubeObject | str, namespace: str | None, kinds: tuple[str, ...]
+        self, obj_or_name: KubeObject | str, namespace: str | None, kinds: tuple[str, ...]
     ) -> Any:
         """Return the object that an argument refers to, or None if it does not exist now."""
-        if not isinstance(given, str):
-            if given.metadata.uid:
-                return given
-            given, namespace = key_of(given), None  # from a manifest, so it has no UID
-        name = qualified_key(given, namespace) if namespace else given
+        if not isinstance(obj_or_name, str):
+            if obj_or_name.metadata.uid:
+                return obj_or_name
+            obj_or_name, namespace = key_of(obj_or_name), None  # from a manifest, so it has no UID
+        name = qualified_key(obj_or_name, namespace) if namespace else obj_or_name
         found = self._find(name, kinds)
         if found is not None:
             return self._lookup(found.kind, key_of(found))
@@ -242,6 +243,7 @@ class Queries:
         return [*(obj for kind in kinds for obj in self._list(kind)), *configured]
 
     def _owner_uid(self, kind: str, owner: KubeObject) -> str:
+        """Return the UID of the ``owner=`` argument, or "" if that object does not exist now."""
         owners_kind = _kind_of(owner, "owner= to be an object, as get() returns it")
         if kind == Pod.kind and WORKLOAD_DEPENDENTS.get(owners_kind, kind) != kind:
             raise QueryError(
@@ -257,9 +259,12 @@ class Queries:
         pending = [workload]
         while pending:
             owner = pending.pop()
-            dependents = WORKLOAD_DEPENDENTS.get(owner.kind)
-            kinds = (dependents,) if dependents else filter(self._can_list, WORKLOAD_DEPENDENTS)
-            for kind in kinds if dependents != Pod.kind else ():
+            dependent_kind = WORKLOAD_DEPENDENTS.get(owner.kind)
+            # A custom resource may own any kind of workload.
+            kinds = (
+                (dependent_kind,) if dependent_kind else filter(self._can_list, WORKLOAD_DEPENDENTS)
+            )
+            for kind in kinds if dependent_kind != Pod.kind else ():
                 for obj in _dependents_of(self._list(kind), {owner.metadata.uid}):
                     if obj.metadata.uid not in uids:
                         uids.add(obj.metadata.uid)
@@ -267,6 +272,7 @@ class Queries:
         return uids
 
     def _check_namespace(self, kind: str, namespace: str) -> None:
+        """Raise ``QueryError`` if the kind is cluster-scoped or the namespace is unknown."""
         if _is_cluster_scoped(kind):
             raise QueryError(f"{kind} is cluster-scoped; omit the namespace")
         configured = self._configured()
@@ -350,10 +356,10 @@ def valid_names_hint(name: str, known: Iterable[str]) -> str:
     )
 
 
-def _unknown_object_error(name: str, what: str, known: Sequence[KubeObject]) -> QueryError:
+def _unknown_object_error(name: str, kind: str, known: Sequence[KubeObject]) -> QueryError:
     names = [key_of(obj) if "/" in name else obj.metadata.name for obj in known]
     return QueryError(
-        f"no {what} {name!r:.100} in the cluster or its "
+        f"no {kind} {name!r:.100} in the cluster or its "
         f"configuration{valid_names_hint(name, names)} "
         "(if it is created later or only in some configurations, check for it with get() first)"
     )
@@ -395,6 +401,7 @@ def _describe_argument(value: object) -> str:
 
 
 def _kind_of(obj: Any, expected: str) -> str:
+    """Return an API object's kind, or raise ``QueryError`` that says what was ``expected``."""
     if isinstance(obj, type) or not (hasattr(obj, "kind") and hasattr(obj, "metadata")):
         raise QueryError(f"expected {expected}, found {_describe_argument(obj)}")
     return str(obj.kind)
@@ -458,7 +465,8 @@ def _endpoints_by_service(slices: Sequence[EndpointSlice]) -> dict[str, list[End
 
 def _deduplicate_endpoints(endpoints: Iterable[Endpoint]) -> tuple[Endpoint, ...]:
     """Drop duplicates: a pod can be in several slices, for each address family or temporarily."""
-    found: dict[tuple[str, ...], Endpoint] = {}
+    unique: dict[tuple[str, ...], Endpoint] = {}
     for each in endpoints:
-        found.setdefault((each.pod,) if each.pod else ("", *each.addresses), each)
-    return tuple(found[key] for key in sorted(found))
+        # An endpoint is identified by its pod, or by its addresses if it has no pod.
+        unique.setdefault((each.pod,) if each.pod else ("", *each.addresses), each)
+    return tuple(unique[key] for key in sorted(unique))

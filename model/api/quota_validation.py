@@ -63,21 +63,23 @@ def validate_resource_quota_update(old: ResourceQuota, new: ResourceQuota) -> Ca
 
 def validate_limit_range(obj: LimitRange) -> Causes:
     """Validate a LimitRange, including that min <= defaultRequest <= default <= max."""
-    seen: set[str] = set()
+    earlier_types: set[str] = set()
     for number, item in enumerate_list_field(obj.spec.rest, "limits"):
-        at, type = f"spec.limits[{number}]", string_field(item, "type")
-        if type in seen:
-            yield Cause(f"{at}.type", DUPLICATE, f"{type!r} is given twice")
-        seen.add(type)
-        yield from validate_label_key(type, f"{at}.type")
+        item_path, type = f"spec.limits[{number}]", string_field(item, "type")
+        if type in earlier_types:
+            yield Cause(f"{item_path}.type", DUPLICATE, f"{type!r} is given twice")
+        earlier_types.add(type)
+        yield from validate_label_key(type, f"{item_path}.type")
         if type and "/" not in type and type not in ("Pod", "Container", "PersistentVolumeClaim"):
-            yield Cause(f"{at}.type", INVALID, "expected Pod, Container or PersistentVolumeClaim")
+            yield Cause(
+                f"{item_path}.type", INVALID, "expected Pod, Container or PersistentVolumeClaim"
+            )
         if type == "PersistentVolumeClaim" and "storage" not in (
             *nested_object(item, "min"),
             *nested_object(item, "max"),
         ):
-            yield Cause(f"{at}.limits", REQUIRED, "expected a min or a max of storage")
-        yield from _validate_limit_order(item, at)
+            yield Cause(f"{item_path}.limits", REQUIRED, "expected a min or a max of storage")
+        yield from _validate_limit_order(item, item_path)
 
 
 _LIMIT_ORDER_RULES = (
@@ -92,20 +94,21 @@ _LIMIT_ORDER_RULES = (
 
 
 def _validate_limit_order(item: UntypedFields, path: str) -> Causes:
-    for less, more, blamed in _LIMIT_ORDER_RULES:
-        for name in nested_object(item, less):
+    for lower_field, higher_field, reported_field in _LIMIT_ORDER_RULES:
+        for name in nested_object(item, lower_field):
             low, high = (
-                _milli_value(nested_object(item, less), name),
-                _milli_value(nested_object(item, more), name),
+                _milli_value(nested_object(item, lower_field), name),
+                _milli_value(nested_object(item, higher_field), name),
             )
             if low is not None and high is not None and low > high:
-                what = f"{less} value of {name} is greater than {more} value"
-                yield Cause(f"{path}.{blamed}[{name}]", INVALID, what)
+                message = f"{lower_field} value of {name} is greater than {higher_field} value"
+                yield Cause(f"{path}.{reported_field}[{name}]", INVALID, message)
     key = "maxLimitRequestRatio"
     for name in nested_object(item, key):
         ratio, low, high = (
             _milli_value(nested_object(item, each), name) for each in (key, "min", "max")
         )
+        # All three amounts are in thousandths.
         if (ratio or 0) < 1000:
             yield Cause(f"{path}.{key}[{name}]", INVALID, "must be at least 1")
         if ratio and low and high is not None and ratio > 1000 * high // low:
@@ -118,11 +121,11 @@ def validate_priority_class(obj: PriorityClass) -> Causes:
     if name in SYSTEM_PRIORITY_CLASSES:
         return
     if name.startswith("system-"):
-        what = "priority class names with 'system-' prefix are reserved for system use only"
-        yield Cause("metadata.name", FORBIDDEN, what)
+        message = "priority class names with 'system-' prefix are reserved for system use only"
+        yield Cause("metadata.name", FORBIDDEN, message)
     if obj.value > MAX_USER_PRIORITY:
-        what = f"maximum allowed value of a user defined priority is {MAX_USER_PRIORITY}"
-        yield Cause("value", FORBIDDEN, what)
+        message = f"maximum allowed value of a user defined priority is {MAX_USER_PRIORITY}"
+        yield Cause("value", FORBIDDEN, message)
 
 
 def validate_priority_class_create(obj: PriorityClass) -> Causes:

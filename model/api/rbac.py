@@ -133,21 +133,21 @@ def set_binding_defaults(obj: Any) -> Any:
 def validate_role(obj: AnyRole) -> Causes:
     """Validate a Role or a ClusterRole."""
     for number, rule in enumerate_list_field(obj.rest, "rules"):
-        at = f"rules[{number}]"
+        rule_path = f"rules[{number}]"
         if not rule.get("verbs"):
-            yield Cause(f"{at}.verbs", REQUIRED, "verbs must contain at least one value")
+            yield Cause(f"{rule_path}.verbs", REQUIRED, "verbs must contain at least one value")
         if rule.get("nonResourceURLs"):
             if isinstance(obj, Role):
-                what = "namespaced rules cannot apply to non-resource URLs"
-                yield Cause(f"{at}.nonResourceURLs", INVALID, what)
+                message = "namespaced rules cannot apply to non-resource URLs"
+                yield Cause(f"{rule_path}.nonResourceURLs", INVALID, message)
             if any(rule.get(key) for key in ("apiGroups", "resources", "resourceNames")):
-                what = "rules cannot apply to both regular resources and non-resource URLs"
-                yield Cause(f"{at}.nonResourceURLs", INVALID, what)
+                message = "rules cannot apply to both regular resources and non-resource URLs"
+                yield Cause(f"{rule_path}.nonResourceURLs", INVALID, message)
             continue
         for key, name in (("apiGroups", "api group"), ("resources", "resource")):
             if not rule.get(key):
-                what = f"resource rules must supply at least one {name}"
-                yield Cause(f"{at}.{key}", REQUIRED, what)
+                message = f"resource rules must supply at least one {name}"
+                yield Cause(f"{rule_path}.{key}", REQUIRED, message)
 
 
 def validate_role_binding(obj: AnyRoleBinding) -> Causes:
@@ -169,17 +169,17 @@ def validate_role_binding(obj: AnyRoleBinding) -> Causes:
         yield from _validate_subject(subject, isinstance(obj, RoleBinding), f"subjects[{number}]")
 
 
-def _validate_subject(subject: UntypedFields, in_namespace: bool, path: str) -> Causes:
+def _validate_subject(subject: UntypedFields, is_namespaced: bool, path: str) -> Causes:
     """Validate one subject of a binding."""
     kind, name, group = (string_field(subject, key) for key in ("kind", "name", "apiGroup"))
     if not name:
         yield Cause(f"{path}.name", REQUIRED, "the field is missing")
     if kind == "ServiceAccount":
-        if name and (why := dns_subdomain_error(name)) is not None:
-            yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
+        if name and (error := dns_subdomain_error(name)) is not None:
+            yield Cause(f"{path}.name", INVALID, f"{name!r}: {error}")
         if group:
             yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, "expected none")
-        if not in_namespace and not string_field(subject, "namespace"):
+        if not is_namespaced and not string_field(subject, "namespace"):
             yield Cause(f"{path}.namespace", REQUIRED, "the field is missing")
     elif kind in ("User", "Group"):
         if not name:

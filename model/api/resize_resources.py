@@ -97,9 +97,10 @@ def _status_has_resources(status: PodStatus) -> bool:
 
 
 def _spec_with_max_resources(pod: Pod, *, with_desired: bool) -> PodSpec:
-    """Return the spec with the largest of the amounts in the status, and perhaps the desired one.
+    """Return the spec with each resource set to the largest amount that the status lists.
 
-    The desired amounts always count for a part whose status has no ``resources``.
+    With ``with_desired``, the spec's own amount counts too. It always counts for a container or pod
+    whose status has no ``resources``.
     """
     spec, status = pod.spec, pod.status
     listed = {s.name: s.rest for s in status.init_container_statuses + status.container_statuses}
@@ -144,8 +145,11 @@ def _parse_quantities(quantities: UntypedFields) -> dict[str, int]:
     return amounts
 
 
-def _with_status_resources(rest: UntypedFields, size: ResourceRequirements | None) -> UntypedFields:
-    if size is None:
+def _with_status_resources(
+    rest: UntypedFields, resources: ResourceRequirements | None
+) -> UntypedFields:
+    """Return a status's untyped fields with these as its actual and allocated resources."""
+    if resources is None:
         return rest
     fields = {
         field: FrozenMap(
@@ -154,8 +158,8 @@ def _with_status_resources(rest: UntypedFields, size: ResourceRequirements | Non
                 for name, n in amounts.items()
             }
         )
-        for field, amounts in (("requests", size.requests), ("limits", size.limits))
+        for field, amounts in (("requests", resources.requests), ("limits", resources.limits))
         if amounts
     }
     rest = rest.set(ACTUAL, FrozenMap(fields))
-    return rest.set(ALLOCATED, fields["requests"]) if size.requests else rest
+    return rest.set(ALLOCATED, fields["requests"]) if resources.requests else rest

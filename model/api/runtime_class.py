@@ -59,8 +59,8 @@ class RuntimeClass:
 
 def validate_runtime_class(obj: RuntimeClass) -> Iterator[Cause]:
     """Validate a RuntimeClass."""
-    if (why := dns_label_error(obj.handler)) is not None:
-        yield Cause("handler", INVALID, f"{obj.handler!r}: {why}")
+    if (error := dns_label_error(obj.handler)) is not None:
+        yield Cause("handler", INVALID, f"{obj.handler!r}: {error}")
     for name, amount in () if obj.overhead is None else obj.overhead.pod_fixed.items():
         yield from validate_container_resource(name, amount, f"overhead.limits[{name}]")
     if obj.scheduling is not None:

@@ -38,8 +38,8 @@ class ServicePort:
 
 def _defaults_for_service_type(spec: Any) -> Mapping[str, Any]:
     """Return the API server's defaults for a Service of this type."""
-    found: Mapping[str, Any] = _DEFAULTS_BY_SERVICE_TYPE.get(spec.type, _CLUSTER_IP_DEFAULTS)
-    return found
+    defaults: Mapping[str, Any] = _DEFAULTS_BY_SERVICE_TYPE.get(spec.type, _CLUSTER_IP_DEFAULTS)
+    return defaults
 
 
 _EXTERNAL_NAME_DEFAULTS: FrozenMap[str, Any] = FrozenMap({"sessionAffinity": "None"})

@@ -90,48 +90,54 @@ def special_ip_error(text: str) -> str | None:
         return "in the loopback range"
     if address.is_link_local:
         return "in the link-local range"
-    is_local_multicast = address in (_NEAR_6 if address.version == 6 else _NEAR_4)
+    is_local_multicast = address in (
+        _LOCAL_MULTICAST_V6 if address.version == 6 else _LOCAL_MULTICAST_V4
+    )
     return "in the link-local multicast range" if is_local_multicast else None
 
 
-_NEAR_4, _NEAR_6 = ip_network("224.0.0.0/24"), ip_network("ff02::/16")
+_LOCAL_MULTICAST_V4, _LOCAL_MULTICAST_V6 = ip_network("224.0.0.0/24"), ip_network("ff02::/16")
 
 
 def _validate_service_ports(ports: tuple[ServicePort, ...]) -> Causes:
     names: set[str] = set()
     for number, port in enumerate(ports):
-        at = f"spec.ports[{number}]"
+        port_path = f"spec.ports[{number}]"
         if len(ports) > 1 and not port.name:
-            yield Cause(f"{at}.name", REQUIRED, "required when the Service has more than one port")
-        if port.name and (why := dns_label_error(port.name)) is not None:
-            yield Cause(f"{at}.name", INVALID, f"{port.name!r}: {why}")
+            yield Cause(
+                f"{port_path}.name", REQUIRED, "required when the Service has more than one port"
+            )
+        if port.name and (error := dns_label_error(port.name)) is not None:
+            yield Cause(f"{port_path}.name", INVALID, f"{port.name!r}: {error}")
         if port.name and port.name in names:
-            yield Cause(f"{at}.name", DUPLICATE, f"the name {port.name!r} is given twice")
+            yield Cause(f"{port_path}.name", DUPLICATE, f"the name {port.name!r} is given twice")
         names.add(port.name)
-        yield from validate_port_number(port.port, f"{at}.port")
+        yield from validate_port_number(port.port, f"{port_path}.port")
         yield from validate_schema_enum(
-            port.protocol, "core/v1/ServicePort", "protocol", f"{at}.protocol"
+            port.protocol, "core/v1/ServicePort", "protocol", f"{port_path}.protocol"
         )
         if isinstance(port.rest.get("appProtocol"), str):
-            yield from validate_label_key(port.rest["appProtocol"], f"{at}.appProtocol")
+            yield from validate_label_key(port.rest["appProtocol"], f"{port_path}.appProtocol")
         if port.target_port or not port.port:
-            yield from validate_port_num_or_name(port.target_port, f"{at}.targetPort")
+            yield from validate_port_num_or_name(port.target_port, f"{port_path}.targetPort")
 
 
 def _validate_unique_ports(ports: tuple[ServicePort, ...], type: str) -> Causes:
     """Validate that ports and node ports are unique, and that ClusterIP has no node ports."""
-    seen: set[tuple[str, int]] = set()
+    used_ports: set[tuple[str, int]] = set()
     node_ports: set[tuple[str, Any]] = set()
     for number, port in enumerate(ports):
-        at, node_port = f"spec.ports[{number}]", port.rest.get("nodePort")
+        port_path, node_port = f"spec.ports[{number}]", port.rest.get("nodePort")
         if node_port and type == "ClusterIP":
-            yield Cause(f"{at}.nodePort", FORBIDDEN, "may not be used when `type` is 'ClusterIP'")
+            yield Cause(
+                f"{port_path}.nodePort", FORBIDDEN, "may not be used when `type` is 'ClusterIP'"
+            )
         if node_port and (port.protocol, node_port) in node_ports:
-            yield Cause(f"{at}.nodePort", DUPLICATE, f"{node_port} is given twice")
+            yield Cause(f"{port_path}.nodePort", DUPLICATE, f"{node_port} is given twice")
         node_ports.add((port.protocol, node_port))
-        if (port.protocol, port.port) in seen:
-            yield Cause(at, DUPLICATE, f"{port.port}/{port.protocol} is given twice")
-        seen.add((port.protocol, port.port))
+        if (port.protocol, port.port) in used_ports:
+            yield Cause(port_path, DUPLICATE, f"{port.port}/{port.protocol} is given twice")
+        used_ports.add((port.protocol, port.port))
 
 
 def _validate_external_name(spec: ServiceSpec) -> Causes:
@@ -143,47 +149,47 @@ def _validate_external_name(spec: ServiceSpec) -> Causes:
     name = external_name.removesuffix(".") if isinstance(external_name, str) else ""
     if not name:
         yield Cause("spec.externalName", REQUIRED, "the field is missing")
-    elif (why := dns_subdomain_error(name)) is not None:
-        yield Cause("spec.externalName", INVALID, f"{name!r}: {why}")
+    elif (error := dns_subdomain_error(name)) is not None:
+        yield Cause("spec.externalName", INVALID, f"{name!r}: {error}")
 
 
 def validate_cluster_ips(spec: ServiceSpec) -> Causes:
     """Validate the cluster IPs: at most one per IP family, matching ``ipFamilies``."""
-    at, addresses, families = (
+    path, addresses, families = (
         "spec.clusterIPs",
         cluster_ips_of(spec),
         spec.rest.get("ipFamilies") or (),
     )
     if spec.cluster_ip and addresses[0] != spec.cluster_ip:
-        yield Cause(at, INVALID, "first value must match `clusterIP`")
+        yield Cause(path, INVALID, "first value must match `clusterIP`")
     elif addresses and not spec.cluster_ip:
-        yield Cause(at, INVALID, "must be empty when `clusterIP` is not specified")
+        yield Cause(path, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
         if family not in IP_FAMILIES:
-            what = f"expected IPv4 or IPv6, found {family!r}"
-            yield Cause(f"spec.ipFamilies[{number}]", NOT_SUPPORTED, what)
+            message = f"expected IPv4 or IPv6, found {family!r}"
+            yield Cause(f"spec.ipFamilies[{number}]", NOT_SUPPORTED, message)
         if family in families[:number]:
             yield Cause(f"spec.ipFamilies[{number}]", DUPLICATE, f"{family!r} is given twice")
     if addresses[:1] == ("None",):
         if len(addresses) > 1:
-            yield Cause(at, INVALID, "'None' must be the first and only value")
+            yield Cause(path, INVALID, "'None' must be the first and only value")
         return
     malformed = [
         number for number, each in enumerate(addresses) if ip_address_error(each) is not None
     ]
     for number in malformed:
-        what = f"expected an IP address, 'None' or an empty string, found {addresses[number]!r}"
-        yield Cause(f"{at}[{number}]", INVALID, what)
+        message = f"expected an IP address, 'None' or an empty string, found {addresses[number]!r}"
+        yield Cause(f"{path}[{number}]", INVALID, message)
     if len(addresses) > 2:
-        yield Cause(at, INVALID, "may only hold up to 2 values")
+        yield Cause(path, INVALID, "may only hold up to 2 values")
     if malformed:
         return
     if len(addresses) > 1 and len(set(map(ip_family_of, addresses))) < 2:
-        yield Cause(at, INVALID, "may specify no more than one IP for each IP family")
+        yield Cause(path, INVALID, "may specify no more than one IP for each IP family")
     for number, (address, family) in enumerate(zip(addresses, families, strict=False)):
         if family in IP_FAMILIES and ip_family_of(address) != family:
-            what = f"expected an {family} value as indicated by `ipFamilies[{number}]`"
-            yield Cause(f"{at}[{number}]", INVALID, what)
+            message = f"expected an {family} value as indicated by `ipFamilies[{number}]`"
+            yield Cause(f"{path}[{number}]", INVALID, message)
 
 
 _TRAFFIC_DISTRIBUTIONS = ("PreferClose", "PreferSameNode", "PreferSameZone")
@@ -191,35 +197,37 @@ _TRAFFIC_DISTRIBUTIONS = ("PreferClose", "PreferSameNode", "PreferSameZone")
 
 def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
     """Validate the fields that only some Service types may set."""
-    carried, only = spec.rest, "may only be used when `type` is 'LoadBalancer'"
+    untyped, lb_only_message = spec.rest, "may only be used when `type` is 'LoadBalancer'"
     if spec.type != "LoadBalancer":
-        if carried.get("loadBalancerSourceRanges"):
-            yield Cause("spec.LoadBalancerSourceRanges", FORBIDDEN, only)
-        if carried.get("allocateLoadBalancerNodePorts") is not None:
-            yield Cause("spec.allocateLoadBalancerNodePorts", FORBIDDEN, only)
-        if carried.get("loadBalancerClass") is not None:
-            yield Cause("spec.loadBalancerClass", FORBIDDEN, only)
+        if untyped.get("loadBalancerSourceRanges"):
+            yield Cause("spec.LoadBalancerSourceRanges", FORBIDDEN, lb_only_message)
+        if untyped.get("allocateLoadBalancerNodePorts") is not None:
+            yield Cause("spec.allocateLoadBalancerNodePorts", FORBIDDEN, lb_only_message)
+        if untyped.get("loadBalancerClass") is not None:
+            yield Cause("spec.loadBalancerClass", FORBIDDEN, lb_only_message)
     else:
-        for number, network in enumerate(carried.get("loadBalancerSourceRanges") or ()):
-            at = f"spec.LoadBalancerSourceRanges[{number}]"
-            yield from validate_format(str(network).strip(), cidr_error, at)
-        name = carried.get("loadBalancerClass")
-        if name is not None and (why := qualified_name_error(str(name))) is not None:
-            yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {why}")
-    distribution = carried.get("trafficDistribution")
+        for number, network in enumerate(untyped.get("loadBalancerSourceRanges") or ()):
+            path = f"spec.LoadBalancerSourceRanges[{number}]"
+            yield from validate_format(str(network).strip(), cidr_error, path)
+        name = untyped.get("loadBalancerClass")
+        if name is not None and (error := qualified_name_error(str(name))) is not None:
+            yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {error}")
+    distribution = untyped.get("trafficDistribution")
     if distribution is not None and distribution not in _TRAFFIC_DISTRIBUTIONS:
-        what = f"expected one of {', '.join(_TRAFFIC_DISTRIBUTIONS)}, found {distribution!r}"
-        yield Cause("spec.trafficDistribution", NOT_SUPPORTED, what)
-    is_external = spec.type in ("NodePort", "LoadBalancer") or bool(carried.get("externalIPs"))
-    if carried.get("externalTrafficPolicy") and not is_external:
-        what = "may only be set for externally-accessible services"
-        yield Cause("spec.externalTrafficPolicy", INVALID, what)
+        message = f"expected one of {', '.join(_TRAFFIC_DISTRIBUTIONS)}, found {distribution!r}"
+        yield Cause("spec.trafficDistribution", NOT_SUPPORTED, message)
+    is_external = spec.type in ("NodePort", "LoadBalancer") or bool(untyped.get("externalIPs"))
+    if untyped.get("externalTrafficPolicy") and not is_external:
+        message = "may only be set for externally-accessible services"
+        yield Cause("spec.externalTrafficPolicy", INVALID, message)
     has_health_check = (
-        spec.type == "LoadBalancer" and carried.get("externalTrafficPolicy") == "Local"
+        spec.type == "LoadBalancer" and untyped.get("externalTrafficPolicy") == "Local"
     )
-    if carried.get("healthCheckNodePort") and not has_health_check:
-        what = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` 'Local'"
-        yield Cause("spec.healthCheckNodePort", INVALID, what)
+    if untyped.get("healthCheckNodePort") and not has_health_check:
+        message = (
+            "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` 'Local'"
+        )
+        yield Cause("spec.healthCheckNodePort", INVALID, message)
 
 
 def validate_service_update(old: Service, new: Service) -> Causes:
@@ -252,15 +260,16 @@ def validate_service_update(old: Service, new: Service) -> Causes:
         if before != after:
             yield Cause(f"spec.clusterIPs[{number}]", INVALID, "may not change once set")
     if len(old_ips) > len(new_ips) == 1 and new.spec.rest.get("ipFamilyPolicy") != "SingleStack":
-        what = "must be set to 'SingleStack' when releasing the secondary clusterIP"
-        yield Cause("spec.ipFamilyPolicy", INVALID, what)
-    families, new_families = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
-    is_single = new.spec.rest.get("ipFamilyPolicy") == "SingleStack"
-    if len(families) > len(new_families) == 1 < len(new_ips) and not is_single:
+        message = "must be set to 'SingleStack' when releasing the secondary clusterIP"
+        yield Cause("spec.ipFamilyPolicy", INVALID, message)
+    old_families, new_families = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
+    is_single_stack = new.spec.rest.get("ipFamilyPolicy") == "SingleStack"
+    # The update drops the second IP family but keeps two cluster IPs.
+    if len(old_families) > len(new_families) == 1 < len(new_ips) and not is_single_stack:
         yield Cause(
             "spec.ipFamilyPolicy",
             INVALID,
             "must be 'SingleStack' when removing the secondary IP family",
         )
-    if families and new_families and families[0] != new_families[0]:
+    if old_families and new_families and old_families[0] != new_families[0]:
         yield Cause("spec.ipFamilies[0]", INVALID, "may not change once set")

@@ -30,13 +30,13 @@ StatusJson = Mapping[str, Any]
 
 def validate_status_update(old: Any, new: Any, *, of_jobs: bool) -> Causes:
     """Validate a status update. ``of_jobs`` also enables the rules for a Job's progress."""
-    rule = (
+    validator = (
         _validate_status_counters
         if new.kind == "Job" and not of_jobs
         else _STATUS_VALIDATORS.get(new.kind)
     )
-    if rule is not None:
-        yield from rule(encode(old.status), encode(new.status), new)
+    if validator is not None:
+        yield from validator(encode(old.status), encode(new.status), new)
 
 
 def _validate_status_counters(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -52,10 +52,10 @@ def _validate_non_decreasing(old: StatusJson, new: StatusJson, *keys: str) -> Ca
             yield Cause(f"status.{key}", INVALID, f"cannot be less than it was, {old[key]}")
 
 
-def _validate_not_above_total(status: StatusJson, whole: str, *parts: str) -> Causes:
+def _validate_not_above_total(status: StatusJson, total_field: str, *parts: str) -> Causes:
     for part in parts:
-        if status.get(part, 0) > status.get(whole, 0):
-            yield Cause(f"status.{part}", INVALID, f"cannot be greater than status.{whole}")
+        if status.get(part, 0) > status.get(total_field, 0):
+            yield Cause(f"status.{part}", INVALID, f"cannot be greater than status.{total_field}")
 
 
 def _validate_observed_counters(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -66,24 +66,28 @@ def _validate_observed_counters(old: StatusJson, new: StatusJson, obj: Any) -> C
 def _validate_unique_conditions(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
     types = [each.get("type", "") for each in new.get("conditions", ())]
     for number, name in enumerate(types):
-        yield from validate_required(name, at := f"status.conditions[{number}].type")
+        yield from validate_required(name, type_path := f"status.conditions[{number}].type")
         if name in types[:number]:
-            yield Cause(at, DUPLICATE, f"{name!r} is given twice")
+            yield Cause(type_path, DUPLICATE, f"{name!r} is given twice")
 
 
 def _validate_conditions(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
     """Validate a list of ``metav1.Condition`` (``ValidateConditions``)."""
     yield from _validate_unique_conditions(old, new, obj)
-    for number, each in enumerate(new.get("conditions", ())):
-        at = f"status.conditions[{number}]"
-        yield from validate_label_key(each.get("type", ""), f"{at}.type")
+    for number, condition in enumerate(new.get("conditions", ())):
+        item_path = f"status.conditions[{number}]"
+        yield from validate_label_key(condition.get("type", ""), f"{item_path}.type")
         yield from validate_one_of(
-            each.get("status", ""), ("False", "True", "Unknown"), f"{at}.status"
+            condition.get("status", ""), ("False", "True", "Unknown"), f"{item_path}.status"
         )
-        yield from validate_non_negative(each.get("observedGeneration"), f"{at}.observedGeneration")
-        yield from validate_required(each.get("lastTransitionTime", ""), f"{at}.lastTransitionTime")
+        yield from validate_non_negative(
+            condition.get("observedGeneration"), f"{item_path}.observedGeneration"
+        )
         yield from validate_required(
-            each.get("reason", ""), f"{at}.reason", _condition_reason_error
+            condition.get("lastTransitionTime", ""), f"{item_path}.lastTransitionTime"
+        )
+        yield from validate_required(
+            condition.get("reason", ""), f"{item_path}.reason", _condition_reason_error
         )
 
 
@@ -101,10 +105,12 @@ def _validate_stateful_set_status(old: StatusJson, new: StatusJson, obj: Any) ->
 
 def _validate_job_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
     yield from _validate_status_counters(old, new, obj)
+    # Scaling down an elastic Indexed Job may lower its count of succeeded pods.
     is_elastic = obj.spec.is_indexed and obj.spec.completions == obj.spec.parallelism
     yield from _validate_non_decreasing(old, new, "failed", *(() if is_elastic else ("succeeded",)))
     if "ready" in new:
         yield from _validate_not_above_total(new, "active", "ready")
+    # The start time may change while the Job is suspended, or as it resumes.
     may_restart = obj.spec.suspend or (
         _suspended_condition_status(old),
         _suspended_condition_status(new),
@@ -119,16 +125,18 @@ def _suspended_condition_status(status: StatusJson) -> str | None:
 
 
 def _validate_load_balancer_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
-    at, points = "status.loadBalancer.ingress", new.get("loadBalancer", {}).get("ingress", ())
-    if points and obj.kind == "Service" and obj.spec.type != "LoadBalancer":
-        yield Cause(at, FORBIDDEN, "may only be set for a Service of type LoadBalancer")
+    path, entries = "status.loadBalancer.ingress", new.get("loadBalancer", {}).get("ingress", ())
+    if entries and obj.kind == "Service" and obj.spec.type != "LoadBalancer":
+        yield Cause(path, FORBIDDEN, "may only be set for a Service of type LoadBalancer")
         return
-    for number, point in enumerate(points):
-        yield from validate_format(point.get("ip"), ip_address_error, f"{at}[{number}].ip")
+    for number, entry in enumerate(entries):
+        yield from validate_format(entry.get("ip"), ip_address_error, f"{path}[{number}].ip")
         yield from validate_format(
-            point.get("hostname"), dns_subdomain_error, f"{at}[{number}].hostname"
+            entry.get("hostname"), dns_subdomain_error, f"{path}[{number}].hostname"
         )
-        yield from validate_one_of(point.get("ipMode"), ("Proxy", "VIP"), f"{at}[{number}].ipMode")
+        yield from validate_one_of(
+            entry.get("ipMode"), ("Proxy", "VIP"), f"{path}[{number}].ipMode"
+        )
 
 
 def _validate_pod_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -157,11 +165,13 @@ def _validate_status_quantities(old: StatusJson, new: StatusJson, obj: Any) -> C
     return _forbid_negative_quantities(new, "status.{}[{}]", "capacity", "hard", "used")
 
 
-def _forbid_negative_quantities(status: StatusJson, path: str, *keys: str) -> Causes:
+def _forbid_negative_quantities(status: StatusJson, path_format: str, *keys: str) -> Causes:
     for key in keys:
         for name, amount in status.get(key, {}).items():
             if str(amount).startswith("-"):
-                yield Cause(path.format(key, name), INVALID, f"expected at least 0: {amount}")
+                yield Cause(
+                    path_format.format(key, name), INVALID, f"expected at least 0: {amount}"
+                )
 
 
 def _validate_namespace_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
@@ -173,19 +183,19 @@ def _validate_namespace_status(old: StatusJson, new: StatusJson, obj: Any) -> Ca
 def _validate_resource_claim_status(old: StatusJson, new: StatusJson, obj: Any) -> Causes:
     consumers, path = new.get("reservedFor") or (), "status.reservedFor"
     uids = [each.get("uid") for each in consumers]
-    for at, uid in enumerate(uids):
-        if uid in uids[:at]:
-            yield Cause(f"{path}[{at}]", DUPLICATE, f"the claim is already reserved for {uid}")
-    is_growing = any(each not in (old.get("reservedFor") or ()) for each in consumers)
-    was, now = old.get("allocation"), new.get("allocation")
-    if consumers and now is None:
+    for index, uid in enumerate(uids):
+        if uid in uids[:index]:
+            yield Cause(f"{path}[{index}]", DUPLICATE, f"the claim is already reserved for {uid}")
+    adds_consumer = any(each not in (old.get("reservedFor") or ()) for each in consumers)
+    old_allocation, allocation = old.get("allocation"), new.get("allocation")
+    if consumers and allocation is None:
         yield Cause(path, FORBIDDEN, "a claim that is not allocated cannot be reserved")
-    elif is_growing and obj.metadata.deletion_timestamp is not None:
+    elif adds_consumer and obj.metadata.deletion_timestamp is not None:
         yield Cause(path, FORBIDDEN, "a claim that is being deleted gets no new consumers")
-    if was is None and now and (selector := now.get("nodeSelector")):
+    if old_allocation is None and allocation and (selector := allocation.get("nodeSelector")):
         path = "status.allocation.nodeSelector"
         yield from validate_struct(freeze(selector), "core/v1/NodeSelector", path)
-    if None not in (was, now) and was != now:
+    if None not in (old_allocation, allocation) and old_allocation != allocation:
         yield Cause("status.allocation", INVALID, "field is immutable")
 
 
@@ -210,3 +220,4 @@ _STATUS_VALIDATORS: Mapping[str, Callable[[StatusJson, StatusJson, Any], Causes]
     "StatefulSet": _validate_stateful_set_status,
     "ValidatingAdmissionPolicy": _validate_conditions,
 }
+"""The validator of each kind, called with the old status, the new one and the new object."""

@@ -25,22 +25,22 @@ ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce
 _ATTRIBUTES_CLASS_FIELD = "volumeAttributesClassName"
 
 
-def _validate_access_modes(carried: UntypedFields) -> Causes:
-    modes = carried.get("accessModes")
+def _validate_access_modes(untyped: UntypedFields) -> Causes:
+    modes = untyped.get("accessModes")
     if not modes:
         yield Cause("spec.accessModes", REQUIRED, "at least 1 access mode is required")
     for mode in modes if isinstance(modes, tuple) else ():
         if mode not in ACCESS_MODES:
-            what = f"expected one of {', '.join(ACCESS_MODES)}, found {mode!r}"
-            yield Cause("spec.accessModes", NOT_SUPPORTED, what)
+            message = f"expected one of {', '.join(ACCESS_MODES)}, found {mode!r}"
+            yield Cause("spec.accessModes", NOT_SUPPORTED, message)
     if modes and "ReadWriteOncePod" in modes and len(modes) > 1:
-        what = "may not use ReadWriteOncePod with other access modes"
-        yield Cause("spec.accessModes", FORBIDDEN, what)
+        message = "may not use ReadWriteOncePod with other access modes"
+        yield Cause("spec.accessModes", FORBIDDEN, message)
 
 
 def _validate_storage_class_name(name: str | None) -> Causes:
-    if name and (why := dns_subdomain_error(name)) is not None:
-        yield Cause("spec.storageClassName", INVALID, f"{name!r}: {why}")
+    if name and (error := dns_subdomain_error(name)) is not None:
+        yield Cause("spec.storageClassName", INVALID, f"{name!r}: {error}")
 
 
 def validate_persistent_volume(obj: PersistentVolume) -> Causes:
@@ -54,14 +54,14 @@ def validate_persistent_volume(obj: PersistentVolume) -> Causes:
     elif spec.capacity["storage"] <= 0:
         yield Cause("spec.capacity[storage]", INVALID, "must be greater than zero")
     yield from validate_untyped_fields(spec.rest, "core/v1/PersistentVolumeSpec", "spec")
-    given = [field for field in _volume_source_fields() if spec.rest.get(field) is not None]
-    if not given:
+    sources = [field for field in _volume_source_fields() if spec.rest.get(field) is not None]
+    if not sources:
         yield Cause("spec", REQUIRED, "must specify a volume type")
-    for field in given[1:]:
+    for field in sources[1:]:
         yield Cause(f"spec.{field}", FORBIDDEN, "may not specify more than 1 volume type")
     yield from _validate_storage_class_name(spec.storage_class_name)
     affinity = spec.rest.get("nodeAffinity")
-    if affinity is None and "local" in given:
+    if affinity is None and "local" in sources:
         yield Cause("spec.nodeAffinity", REQUIRED, "a local volume requires node affinity")
     elif affinity is not None and affinity.get("required") is None:
         yield Cause("spec.nodeAffinity.required", REQUIRED, "the field is missing")
@@ -85,16 +85,20 @@ def validate_pv_update(old: PersistentVolume, new: PersistentVolume) -> Causes:
 
     A CSI volume may still get its first controllerExpandSecretRef.
     """
-    allowed, csi, name = (
+    allowed, csi, secret_field = (
         old.spec.rest,
         nested_object(old.spec.rest, "csi"),
         "controllerExpandSecretRef",
     )
-    if csi and not csi.get(name) and (secret := nested_object(new.spec.rest, "csi", name)):
-        allowed = allowed.set("csi", csi.set(name, secret))
+    if (
+        csi
+        and not csi.get(secret_field)
+        and (secret := nested_object(new.spec.rest, "csi", secret_field))
+    ):
+        allowed = allowed.set("csi", csi.set(secret_field, secret))
     if any(allowed.get(field) != new.spec.rest.get(field) for field in _volume_source_fields()):
-        what = "spec.persistentvolumesource is immutable after creation"
-        yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
+        message = "spec.persistentvolumesource is immutable after creation"
+        yield Cause("spec.persistentvolumesource", FORBIDDEN, message)
     if len({each.spec.rest.get("volumeMode", "Filesystem") for each in (old, new)}) > 1:
         yield Cause("volumeMode", INVALID, "field is immutable")
 
@@ -124,19 +128,20 @@ def validate_pvc(obj: PersistentVolumeClaim) -> Causes:
     elif requested <= 0:
         yield Cause("spec.resources[storage]", INVALID, "must be greater than zero")
     yield from _validate_storage_class_name(obj.spec.storage_class_name)
-    carried = obj.spec.rest
-    if nested_object(carried, "dataSource").get("kind") not in (
+    untyped = obj.spec.rest
+    if nested_object(untyped, "dataSource").get("kind") not in (
         "PersistentVolumeClaim",
         "VolumeSnapshot",
     ):
-        carried = carried.discard("dataSource")  # Kubernetes ignores other sources
-    yield from validate_untyped_fields(carried, "core/v1/PersistentVolumeClaimSpec", "spec")
+        untyped = untyped.discard("dataSource")  # Kubernetes ignores other sources
+    yield from validate_untyped_fields(untyped, "core/v1/PersistentVolumeClaimSpec", "spec")
 
 
 def validate_pvc_update(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:
     """Validate a claim update: volumeName can be set once, and a bound claim can be modified."""
+    # Apply each permitted change to the old spec; any difference that remains is forbidden.
     allowed, new_spec = old.spec, new.spec
-    before, after = (each.resources.requests.get("storage", 0) for each in (allowed, new_spec))
+    old_size, new_size = (each.resources.requests.get("storage", 0) for each in (allowed, new_spec))
     if not allowed.rest.get("volumeName"):
         volume = new_spec.rest.get("volumeName")
         allowed = evolve(
@@ -152,32 +157,32 @@ def validate_pvc_update(old: PersistentVolumeClaim, new: PersistentVolumeClaim) 
         )
         new_spec = evolve(new_spec, rest=new_spec.rest.discard(_ATTRIBUTES_CLASS_FIELD))
     status = encode(old.status)
-    is_cleared = old.spec.rest.get(_ATTRIBUTES_CLASS_FIELD) and not new.spec.rest.get(
+    clears_class = old.spec.rest.get(_ATTRIBUTES_CLASS_FIELD) and not new.spec.rest.get(
         _ATTRIBUTES_CLASS_FIELD
     )
-    if is_cleared and "currentVolumeAttributesClassName" in status:
+    if clears_class and "currentVolumeAttributesClassName" in status:
         yield Cause(
             f"spec.{_ATTRIBUTES_CLASS_FIELD}",
             FORBIDDEN,
             "cannot be cleared once a class is applied",
         )
     if allowed != new_spec:
-        what = "spec is immutable after creation except resources.requests for bound claims"
-        yield Cause("spec", FORBIDDEN, what)
+        message = "spec is immutable after creation except resources.requests for bound claims"
+        yield Cause("spec", FORBIDDEN, message)
     if allowed.rest.get("volumeMode") != new_spec.rest.get("volumeMode"):
         yield Cause("volumeMode", INVALID, "field is immutable")
-    capacity = parse_quantity(str(status.get("capacity", {}).get("storage", before)))
-    if after < before and after <= capacity:  # an unfinished expansion may be reduced
-        what = "field can not be less than status.capacity"
-        yield Cause("spec.resources.requests.storage", FORBIDDEN, what)
+    capacity = parse_quantity(str(status.get("capacity", {}).get("storage", old_size)))
+    if new_size < old_size and new_size <= capacity:  # an unfinished expansion may be reduced
+        message = "field can not be less than status.capacity"
+        yield Cause("spec.resources.requests.storage", FORBIDDEN, message)
 
 
 def validate_storage_class(obj: StorageClass) -> Causes:
     """Validate a StorageClass."""
     if not obj.provisioner:
         yield Cause("provisioner", REQUIRED, "the field is missing")
-    elif (why := qualified_name_error(obj.provisioner.lower())) is not None:
-        yield Cause("provisioner", INVALID, f"{obj.provisioner!r}: {why}")
+    elif (error := qualified_name_error(obj.provisioner.lower())) is not None:
+        yield Cause("provisioner", INVALID, f"{obj.provisioner!r}: {error}")
     yield from validate_untyped_fields(obj.rest, "storage/v1/StorageClass", "")
 
 

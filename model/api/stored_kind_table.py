@@ -1,6 +1,8 @@
-"""Kind table entries for resources that manifests include but the model mostly just stores.
+"""Kind table entries for resources in manifests that the model mostly just stores.
 
-These entries are part of ``kind_table`` and follow its conventions.
+These entries are part of the table in ``kind_table`` and follow its conventions. :class:`Kind`
+documents each keyword; for example, ``conditional`` means that an update must give a
+resourceVersion, and ``gone`` lists removed API versions.
 """
 
 from __future__ import annotations
@@ -30,10 +32,11 @@ _DRA_KIND_ENTRIES: tuple[tuple[str, Any, Validator], ...] = (
     ("resourceclaimtemplates", devices.ResourceClaimTemplate, devices.validate_resource_claim),
     ("resourceslices", devices.ResourceSlice, devices.validate_resource_slice),
 )
+"""(plural, class, validator) of each Dynamic Resource Allocation kind."""
 
 
 def _stored_kind_entry(
-    group: str, plural: str, cls: Any, short_names: str = "", **others: Any
+    group: str, plural: str, cls: Any, short_names: str = "", **overrides: Any
 ) -> Kind:
     """Return the table entry of a kind in ``stored_kinds``."""
     settings: dict[str, Any] = {
@@ -43,7 +46,9 @@ def _stored_kind_entry(
         "validate_change": stored_kinds.validate_stored_kind_update,
         "namespaced": cls.kind in stored_kinds.NAMESPACED_STORED_KINDS,
     }
-    return define_kind(group and f"{group}.k8s.io", plural, cls, short_names, **settings | others)
+    return define_kind(
+        group and f"{group}.k8s.io", plural, cls, short_names, **settings | overrides
+    )
 
 
 _POLICY_KIND_OPTIONS: dict[str, Any] = {"has_generation": True, "conditional": True}

@@ -185,7 +185,7 @@ _SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, FrozenJson]]] = {
     FlowSchema.kind: ("flowcontrol", {"matchingPrecedence": 1000}),
     PriorityLevelConfiguration.kind: ("flowcontrol", {}),
 }
-"""For each kind whose spec has defaults: its group in the schema tables, and the top-level ones."""
+"""(API group in the schema tables, defaults of the spec's own fields), by kind."""
 
 _REQUIRED_FIELDS_BY_KIND: Mapping[str, tuple[str, ...]] = {
     CSIStorageCapacity.kind: ("storageClassName",),
@@ -250,6 +250,7 @@ def validate_stored_kind(obj: Any) -> Iterator[Cause]:
             if not _is_cidr(str(cidr)):
                 yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
         ranges = obj.spec.rest.get("cidrs") or ()
+        # Only IPv6 ranges contain a colon, so the set has one item for each IP family.
         if len({":" in each for each in ranges}) < len(ranges):
             yield Cause("spec.cidrs", INVALID, "expected at most one range for each IP family")
 

@@ -51,6 +51,7 @@ _SKIP_REQUIRED_CHECK = (
     "core/v1/PodSchedulingGate",
     "batch/v1/PodFailurePolicyOnPodConditionsPattern",
 )
+"""The structs that are exempt from the generic check for empty required strings."""
 
 
 def validate_untyped_fields(carried: UntypedFields, struct: str, path: str) -> Causes:
@@ -60,10 +61,12 @@ def validate_untyped_fields(carried: UntypedFields, struct: str, path: str) -> C
         field = fields.get(key)
         if field is None or value is None or value is ABSENT:
             continue
-        at = join_field_path(path, key)
+        field_path = join_field_path(path, key)
         if field.values and isinstance(value, str) and value not in field.values:
-            yield Cause(at, NOT_SUPPORTED, f"expected one of {', '.join(field.values)}: {value!r}")
-        yield from _validate_nested_structs(value, field.type, at)
+            yield Cause(
+                field_path, NOT_SUPPORTED, f"expected one of {', '.join(field.values)}: {value!r}"
+            )
+        yield from _validate_nested_structs(value, field.type, field_path)
 
 
 def _validate_nested_structs(value: FrozenJson, type: str, path: str) -> Causes:
@@ -84,6 +87,7 @@ def validate_struct(value: UntypedFields, struct: str, path: str) -> Causes:
             (requirement,), "", numbers=struct.startswith("core")
         )
         for cause in causes:
+            # The requirement was validated as the only item of a list; restore its real path.
             yield Cause(cause.field.replace("[0]", path, 1), cause.reason, cause.message)
         return
     for key, field in openapi.struct_fields(struct).items():
@@ -105,7 +109,7 @@ def validate_struct(value: UntypedFields, struct: str, path: str) -> Causes:
 
 
 def _format_validator(
-    key: str, wrong: Callable[[str], str | None], *, needed: bool = False
+    key: str, check_format: Callable[[str], str | None], *, needed: bool = False
 ) -> StructValidator:
     """Return a rule for a string field's format. With ``needed``, the field is always required."""
 
@@ -114,21 +118,21 @@ def _format_validator(
         if not text:
             if needed:
                 yield Cause(join_field_path(path, key), REQUIRED, MISSING_FIELD_MESSAGE)
-        elif (why := wrong(text)) is not None:
-            yield Cause(join_field_path(path, key), INVALID, f"{text!r}: {why}")
+        elif (error := check_format(text)) is not None:
+            yield Cause(join_field_path(path, key), INVALID, f"{text!r}: {error}")
 
     return rule
 
 
-def _range_validator(least: int, most: int, *keys: str) -> StructValidator:
+def _range_validator(minimum: int, maximum: int, *keys: str) -> StructValidator:
     """Return a rule that these integer fields, if set, are within inclusive bounds."""
 
     def rule(value: UntypedFields, path: str) -> Causes:
         for key in keys:
             number = value.get(key)
-            if isinstance(number, int) and not least <= number <= most:
-                what = f"expected {least} to {most}, found {number}"
-                yield Cause(join_field_path(path, key), INVALID, what)
+            if isinstance(number, int) and not minimum <= number <= maximum:
+                message = f"expected {minimum} to {maximum}, found {number}"
+                yield Cause(join_field_path(path, key), INVALID, message)
 
     return rule
 
@@ -144,8 +148,8 @@ def _combine_validators(*rules: StructValidator) -> StructValidator:
 def validate_port_num_or_name(port: Any, path: str) -> Causes:
     """Validate a port given as a number or as the name of a container port."""
     if isinstance(port, str):
-        if (why := port_name_error(port)) is not None:
-            yield Cause(path, INVALID, f"{port!r}: {why}")
+        if (error := port_name_error(port)) is not None:
+            yield Cause(path, INVALID, f"{port!r}: {error}")
     elif not 1 <= (port or 0) <= 65535:
         yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
 
@@ -160,10 +164,10 @@ HANDLER_TYPES = ("exec", "httpGet", "tcpSocket", "grpc", "sleep")
 
 def validate_single_handler(value: UntypedFields, path: str) -> Causes:
     """Validate that a probe or a lifecycle hook has exactly one handler."""
-    given = [key for key in HANDLER_TYPES if value.get(key) is not None]
-    if not given:
+    handlers = [key for key in HANDLER_TYPES if value.get(key) is not None]
+    if not handlers:
         yield Cause(path, REQUIRED, "must specify a handler type")
-    for handler in given[1:]:
+    for handler in handlers[1:]:
         yield Cause(f"{path}.{handler}", FORBIDDEN, "may not specify more than 1 handler type")
 
 
@@ -189,25 +193,27 @@ _VOLUME_DOWNWARD_PATHS = (
 _DOWNWARD_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 
 
-def _validate_field_ref(field_ref: UntypedFields, known: tuple[str, ...], path: str) -> Causes:
+def _validate_field_ref(
+    field_ref: UntypedFields, allowed_paths: tuple[str, ...], path: str
+) -> Causes:
     """Validate a downward API fieldRef, which may also select one label or annotation by key."""
     text = string_field(field_ref, "fieldPath")
     name, bracket, key = text.partition("[")
     if not text:
         return
     if bracket and not (key.startswith("'") and key.endswith("']")):
-        what = f"expected the key in single quotes, as in {name}['KEY'], found {text}"
-        yield Cause(f"{path}.fieldPath", INVALID, what)
+        message = f"expected the key in single quotes, as in {name}['KEY'], found {text}"
+        yield Cause(f"{path}.fieldPath", INVALID, message)
     elif bracket:
         key = key[1:-2]
         if name not in ("metadata.labels", "metadata.annotations"):
             yield Cause(path, INVALID, f"{name} does not support subscript")
-        elif (why := qualified_name_error(key.lower())) is not None:
-            yield Cause(path, INVALID, f"{key!r}: {why}")
-    elif text not in known:
-        supported = text in (*_ENV_DOWNWARD_PATHS, *_VOLUME_DOWNWARD_PATHS)
-        what = f"expected one of {', '.join(known)}, found {text!r}"
-        yield Cause(f"{path}.fieldPath", NOT_SUPPORTED if supported else INVALID, what)
+        elif (error := qualified_name_error(key.lower())) is not None:
+            yield Cause(path, INVALID, f"{key!r}: {error}")
+    elif text not in allowed_paths:
+        is_downward_path = text in (*_ENV_DOWNWARD_PATHS, *_VOLUME_DOWNWARD_PATHS)
+        message = f"expected one of {', '.join(allowed_paths)}, found {text!r}"
+        yield Cause(f"{path}.fieldPath", NOT_SUPPORTED if is_downward_path else INVALID, message)
 
 
 def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
@@ -227,28 +233,28 @@ def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
 def _validate_env_var(value: UntypedFields, path: str) -> Causes:
     """Validate an environment variable, which has either a value or exactly one value source."""
     name, source = string_field(value, "name"), value.get("valueFrom")
-    if name and (why := env_var_name_error(name)) is not None:
-        yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
+    if name and (error := env_var_name_error(name)) is not None:
+        yield Cause(f"{path}.name", INVALID, f"{name!r}: {error}")
     if not isinstance(source, FrozenMap):
         return
-    at = f"{path}.valueFrom"
+    source_path = f"{path}.valueFrom"
     yield from _validate_field_ref(
-        nested_object(source, "fieldRef"), _ENV_DOWNWARD_PATHS, f"{at}.fieldRef"
+        nested_object(source, "fieldRef"), _ENV_DOWNWARD_PATHS, f"{source_path}.fieldRef"
     )
     if not source:
-        what = "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`..."
-        yield Cause(at, INVALID, what)
+        message = "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`..."
+        yield Cause(source_path, INVALID, message)
     elif string_field(value, "value"):
-        yield Cause(at, INVALID, "may not be specified when `value` is not empty")
+        yield Cause(source_path, INVALID, "may not be specified when `value` is not empty")
     elif len(source) > 1:
-        yield Cause(at, INVALID, "may not have more than one field specified at a time")
+        yield Cause(source_path, INVALID, "may not have more than one field specified at a time")
 
 
 def _validate_env_from(value: UntypedFields, path: str) -> Causes:
     sources = sum(value.get(key) is not None for key in ("configMapRef", "secretRef"))
     if sources != 1:  # reported at the path of the list
-        what = "expected one of: `configMapRef` or `secretRef`"
-        yield Cause(path.rpartition("[")[0], INVALID, what)
+        message = "expected one of: `configMapRef` or `secretRef`"
+        yield Cause(path.rpartition("[")[0], INVALID, message)
 
 
 def _validate_downward_api_file(value: UntypedFields, path: str) -> Causes:
@@ -284,8 +290,8 @@ def _validate_host_path(value: UntypedFields, path: str) -> Causes:
 
 
 def _validate_nfs_source(value: UntypedFields, path: str) -> Causes:
-    place = string_field(value, "path")
-    if place and not place.startswith("/"):
+    export_path = string_field(value, "path")
+    if export_path and not export_path.startswith("/"):
         yield Cause(f"{path}.path", INVALID, "must be an absolute path")
 
 
@@ -303,8 +309,8 @@ def _validate_seccomp_profile(value: UntypedFields, path: str) -> Causes:
 def _validate_host_alias(value: UntypedFields, path: str) -> Causes:
     yield from _format_validator("ip", ip_address_error)(value, path)
     for name in value.get("hostnames") or ():
-        if (why := dns_subdomain_error(str(name))) is not None:
-            yield Cause(f"{path}.hostnames", INVALID, f"{name!r}: {why}")
+        if (error := dns_subdomain_error(str(name))) is not None:
+            yield Cause(f"{path}.hostnames", INVALID, f"{name!r}: {error}")
 
 
 def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
@@ -312,8 +318,8 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
     for number, server in enumerate(servers):
-        if (why := ip_address_error(str(server))) is not None:
-            yield Cause(f"{path}.nameservers[{number}]", INVALID, f"{server!r}: {why}")
+        if (error := ip_address_error(str(server))) is not None:
+            yield Cause(f"{path}.nameservers[{number}]", INVALID, f"{server!r}: {error}")
     for number, option in enumerate(value.get("options") or ()):
         if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")
@@ -323,14 +329,12 @@ def _validate_security_context(value: UntypedFields, path: str) -> Causes:
     """Validate a container's security context."""
     yield from _USER_GROUP_ID_VALIDATOR(value, path)
     if value.get("privileged") is True and value.get("allowPrivilegeEscalation") is False:
-        what = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true"
-        yield Cause(path, INVALID, what)
+        message = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true"
+        yield Cause(path, INVALID, message)
 
 
-_MAX_USER_OR_GROUP_ID = 2**31 - 1
-_USER_GROUP_ID_VALIDATOR = _range_validator(
-    0, _MAX_USER_OR_GROUP_ID, "runAsUser", "runAsGroup", "fsGroup"
-)
+_MAX_INT32 = 2**31 - 1
+_USER_GROUP_ID_VALIDATOR = _range_validator(0, _MAX_INT32, "runAsUser", "runAsGroup", "fsGroup")
 
 
 def _validate_projected_volume(value: UntypedFields, path: str) -> Causes:
@@ -352,19 +356,19 @@ _REFERENCE_NAME_VALIDATOR = _format_validator(
 
 def _validate_supplemental_groups(value: UntypedFields, path: str) -> Causes:
     for number, group in enumerate(value.get("supplementalGroups") or ()):
-        if not 0 <= group <= _MAX_USER_OR_GROUP_ID:
+        if not 0 <= group <= _MAX_INT32:
             yield Cause(
                 f"{path}.supplementalGroups[{number}]",
                 INVALID,
-                f"expected 0 to {_MAX_USER_OR_GROUP_ID}",
+                f"expected 0 to {_MAX_INT32}",
             )
 
 
 def _validate_key_selector(value: UntypedFields, path: str) -> Causes:
     """Validate a reference to a key of a named ConfigMap or Secret."""
     name = string_field(value, "name")
-    if (why := dns_subdomain_error(name)) is not None:
-        yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
+    if (error := dns_subdomain_error(name)) is not None:
+        yield Cause(f"{path}.name", INVALID, f"{name!r}: {error}")
     yield from _CONFIG_KEY_VALIDATOR(value, path)
 
 
@@ -375,24 +379,22 @@ def _validate_volume(value: UntypedFields, path: str) -> Causes:
 
 
 def _validate_volume_mount(value: UntypedFields, path: str) -> Causes:
-    list_path, parts = path.rpartition("[")[0], ("subPath", "subPathExpr")
-    given = [key for key in parts if string_field(value, key)]
-    if len(given) > 1:
-        what = "subPathExpr and subPath are mutually exclusive"
-        yield Cause(f"{path}.subPathExpr", INVALID, what)
-    for key in given:
+    list_path, sub_path_fields = path.rpartition("[")[0], ("subPath", "subPathExpr")
+    set_fields = [key for key in sub_path_fields if string_field(value, key)]
+    if len(set_fields) > 1:
+        message = "subPathExpr and subPath are mutually exclusive"
+        yield Cause(f"{path}.subPathExpr", INVALID, message)
+    for key in set_fields:
         yield from _format_validator(key, relative_path_error)(value, list_path)
 
 
 def _validate_untyped_probe(value: UntypedFields, path: str) -> Causes:
     """Validate a probe that the model stores uninterpreted, such as a startup probe."""
     yield from validate_single_handler(value, path)
-    yield from _range_validator(0, _MAX_USER_OR_GROUP_ID, *_PROBE_TIMING_FIELDS)(value, path)
+    yield from _range_validator(0, _MAX_INT32, *_PROBE_TIMING_FIELDS)(value, path)
     if value.get("successThreshold", 1) != 1:
         yield Cause(f"{path}.successThreshold", INVALID, "must be 1")
-    yield from _range_validator(1, _MAX_USER_OR_GROUP_ID, "terminationGracePeriodSeconds")(
-        value, path
-    )
+    yield from _range_validator(1, _MAX_INT32, "terminationGracePeriodSeconds")(value, path)
 
 
 _PROBE_TIMING_FIELDS = (

@@ -19,29 +19,34 @@ def parse_time(text: str) -> int | None:
     """Parse a timestamp into seconds since 1970-01-01T00:00:00Z, or return None if malformed."""
     if text == _TIME_PLACEHOLDER:
         return 0
-    found = _RFC3339_RE.match(text)
-    if found is None:
+    match = _RFC3339_RE.match(text)
+    if match is None:
         return None
-    year, month, day, hour, minute, second = (int(part) for part in found.groups()[:6])
+    year, month, day, hour, minute, second = (int(part) for part in match.groups()[:6])
     if not (1 <= month <= 12 and 1 <= day <= 31 and hour <= 23 and minute <= 59 and second <= 60):
         return None
     seconds = _days_since_epoch(year, month, day) * 86400 + hour * 3600 + minute * 60 + second
-    if found[7] is None:
+    # Groups 7 to 9 are the sign, hours and minutes of the UTC offset; Z has none.
+    if match[7] is None:
         return seconds
-    offset = int(found[8]) * 3600 + int(found[9]) * 60
-    return seconds - offset if found[7] == "+" else seconds + offset
+    offset = int(match[8]) * 3600 + int(match[9]) * 60
+    return seconds - offset if match[7] == "+" else seconds + offset
 
 
 def format_time(seconds: int, *, micro: bool = False) -> str:
     """Format as ``2026-11-28T13:00:00Z``, or with ``micro`` as ``2026-11-28T13:00:00.000000Z``."""
-    days, left = divmod(seconds, 86400)
+    days, day_seconds = divmod(seconds, 86400)
     year, month, day = _date_from_epoch_days(days)
-    clock = f"{left // 3600:02}:{left % 3600 // 60:02}:{left % 60:02}"
+    clock = f"{day_seconds // 3600:02}:{day_seconds % 3600 // 60:02}:{day_seconds % 60:02}"
     return f"{year:04}-{month:02}-{day:02}T{clock}{'.000000' if micro else ''}Z"
 
 
 def _days_since_epoch(year: int, month: int, day: int) -> int:
-    """Return the days from 1970-01-01 to a Gregorian date. The formula starts years in March."""
+    """Return the days from 1970-01-01 to a Gregorian date.
+
+    This is Howard Hinnant's ``days_from_civil``. It starts years in March, so that a leap day comes
+    last.
+    """
     year -= month <= 2
     month = (month + 9) % 12
     return (
@@ -50,7 +55,11 @@ def _days_since_epoch(year: int, month: int, day: int) -> int:
 
 
 def _date_from_epoch_days(days: int) -> tuple[int, int, int]:
-    """Return (year, month, day) for a number of days since 1970-01-01."""
+    """Return (year, month, day) for a number of days since 1970-01-01.
+
+    This is Howard Hinnant's ``civil_from_days``. It counts from 0000-03-01, which is 719468 days
+    before 1970, in eras of 400 years (146097 days).
+    """
     days += 719468
     era, day_of_era = divmod(days, 146097)
     year_of_era = (

@@ -1,8 +1,10 @@
-"""Accessors and defaults for uninterpreted fields, which an object stores as JSON in ``rest``.
+"""Accessors and defaults for uninterpreted fields, which are stored as JSON in ``rest``.
 
 Models the parts of ``pkg/apis/core/v1/defaults.go`` that cover fields the model does not interpret.
 The OpenAPI schema gives each field's struct type, so each default is declared once, per struct. A
 null is treated as an absent field. A value whose type differs from the schema's is left unchanged.
+
+The parameters ``carried`` and ``said`` are both a frozen JSON object, such as a ``rest``.
 """
 
 from __future__ import annotations
@@ -21,8 +23,8 @@ _FILE_MODE_DEFAULTS: UntypedFields = FrozenMap({"defaultMode": 0o644})
 
 def enumerate_list_field(carried: UntypedFields, key: str) -> Iterator[tuple[int, UntypedFields]]:
     """Yield (index, object) for each object in a list field; yield nothing if there is no list."""
-    found = carried.get(key)
-    for position, item in enumerate(found if isinstance(found, tuple) else ()):
+    value = carried.get(key)
+    for position, item in enumerate(value if isinstance(value, tuple) else ()):
         if isinstance(item, FrozenMap):
             yield position, item
 
@@ -30,17 +32,17 @@ def enumerate_list_field(carried: UntypedFields, key: str) -> Iterator[tuple[int
 def nested_object(carried: UntypedFields, *keys: str) -> UntypedFields:
     """Return the nested object at this path of keys, or an empty object if there is none."""
     for key in keys:
-        found = carried.get(key)
-        if not isinstance(found, FrozenMap):
+        value = carried.get(key)
+        if not isinstance(value, FrozenMap):
             return FrozenMap()
-        carried = found
+        carried = value
     return carried
 
 
 def string_field(carried: UntypedFields, key: str) -> str:
     """Return the value of a string field, or "" if there is none."""
-    found = carried.get(key)
-    return found if isinstance(found, str) else ""
+    value = carried.get(key)
+    return value if isinstance(value, str) else ""
 
 
 def with_missing_defaults(said: UntypedFields, defaults: Mapping[str, FrozenJson]) -> UntypedFields:
@@ -68,8 +70,8 @@ def _set_limit_item_defaults(item: UntypedFields) -> UntypedFields:
 def _set_device_request_defaults(request: UntypedFields) -> UntypedFields:
     """Default a request for devices to an exact count of one."""
     request = with_missing_defaults(request, {"allocationMode": "ExactCount"})
-    is_uncounted = request["allocationMode"] == "ExactCount" and not request.get("count")
-    return request.set("count", 1) if is_uncounted else request
+    needs_count = request["allocationMode"] == "ExactCount" and not request.get("count")
+    return request.set("count", 1) if needs_count else request
 
 
 def _scaling_policy(type: str, value: int) -> UntypedFields:
@@ -202,8 +204,8 @@ def with_struct_defaults(carried: UntypedFields, struct: str) -> UntypedFields:
 
 def _apply_field_defaults(item: FrozenJson, type: str) -> FrozenJson:
     if type == "quantity":
-        spelled = canonical_quantity(thaw(item))
-        return spelled if isinstance(spelled, str) and spelled != item else item
+        canonical = canonical_quantity(thaw(item))
+        return canonical if isinstance(canonical, str) and canonical != item else item
     if type == "{}quantity" and isinstance(item, FrozenMap):
         amounts = FrozenMap(
             {name: _apply_field_defaults(each, "quantity") for name, each in item.items()}

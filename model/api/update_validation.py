@@ -38,6 +38,7 @@ def validate_job_update(old: Job, new: Job) -> Iterator[Cause]:
     """Validate a Job update. The Job must have a selector that matches its template's labels."""
     yield from validate_generated_selector(new, old)
     yield from _validate_job_selector(new)
+    # The selector is checked before and after this, as upstream reports its errors twice.
     yield from batch_validation.validate_job(new)
     yield from _validate_job_selector(new)
     yield from batch_validation.validate_job_spec_update(old, new)
@@ -48,8 +49,8 @@ def _validate_job_selector(job: Job) -> Iterator[Cause]:
     if spec.selector is None:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
     if not matches(spec.selector, spec.template.labels):
-        what = "`selector` does not match template `labels`"
-        yield Cause("spec.template.metadata.labels", INVALID, what)
+        message = "`selector` does not match template `labels`"
+        yield Cause("spec.template.metadata.labels", INVALID, message)
 
 
 def validate_service_ips_update(old: Service, new: Service) -> Iterator[Cause]:
@@ -70,37 +71,40 @@ def validate_pod_update(old: Pod, new: Pod) -> Iterator[Cause]:
     old_spec, spec = old.spec, new.spec
     for field in ("containers", "init_containers"):
         if len(getattr(old_spec, field)) != len(getattr(spec, field)):
-            what = "pod updates may not add or remove containers"
-            yield Cause(f"spec.{to_camel_case(field)}", FORBIDDEN, what)
+            message = "pod updates may not add or remove containers"
+            yield Cause(f"spec.{to_camel_case(field)}", FORBIDDEN, message)
             return
-    yield from _validate_deadline_update(old_spec.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
+    yield from _validate_deadline_update(
+        old_spec.rest.get(_DEADLINE_FIELD), spec.rest.get(_DEADLINE_FIELD)
+    )
     if not all(
-        any(_same_toleration(each, now) for now in spec.tolerations)
+        any(_same_toleration(each, new_toleration) for new_toleration in spec.tolerations)
         for each in old_spec.tolerations
     ):
-        what = "existing toleration can not be modified except its tolerationSeconds"
-        yield Cause("spec.tolerations", FORBIDDEN, what)
+        message = "existing toleration can not be modified except its tolerationSeconds"
+        yield Cause("spec.tolerations", FORBIDDEN, message)
 
     elif spec.tolerations != old_spec.tolerations:
         for number, each in enumerate(spec.tolerations):
             yield from validate_toleration(each, f"spec.tolerations[{number}]")
-    gates = old_spec.rest.get(_GATES) or ()
-    for number, gate in enumerate(spec.rest.get(_GATES) or ()):
-        if gate not in gates:
-            what = "only deletion is allowed, but found new scheduling gates"
-            yield Cause(f"spec.{_GATES}[{number}].name", FORBIDDEN, what)
+    old_gates = old_spec.rest.get(_GATES_FIELD) or ()
+    for number, gate in enumerate(spec.rest.get(_GATES_FIELD) or ()):
+        if gate not in old_gates:
+            message = "only deletion is allowed, but found new scheduling gates"
+            yield Cause(f"spec.{_GATES_FIELD}[{number}].name", FORBIDDEN, message)
     grace = old_spec.termination_grace_period_seconds
     if grace < 0 and spec.termination_grace_period_seconds == 1:
         grace = 1
     allowed = evolve(
         old_spec,
+        # Apply each permitted change to the old spec; any difference that remains is forbidden.
         containers=_with_images(old_spec.containers, spec.containers),
         init_containers=_with_images(old_spec.init_containers, spec.init_containers),
         tolerations=spec.tolerations,
         termination_grace_period_seconds=grace,
         rest=_without_mutable_fields(old_spec.rest),
     )
-    if gates:
+    if old_gates:
         yield from _validate_gated_pod_update(old_spec, spec)
         allowed = evolve(allowed, node_selector=spec.node_selector)
         before, after = (
@@ -109,11 +113,11 @@ def validate_pod_update(old: Pod, new: Pod) -> Iterator[Cause]:
         if before == after:
             allowed = evolve(allowed, affinity=spec.affinity)
     if allowed != evolve(spec, rest=_without_mutable_fields(spec.rest)):
-        what = "pod updates may not change fields other than images, and may add tolerations"
-        yield Cause("spec", FORBIDDEN, what)
+        message = "pod updates may not change fields other than images, and may add tolerations"
+        yield Cause("spec", FORBIDDEN, message)
 
 
-_DEADLINE, _GATES = "activeDeadlineSeconds", "schedulingGates"
+_DEADLINE_FIELD, _GATES_FIELD = "activeDeadlineSeconds", "schedulingGates"
 
 
 def _validate_gated_pod_update(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
@@ -122,27 +126,29 @@ def _validate_gated_pod_update(old_spec: PodSpec, new_spec: PodSpec) -> Iterator
         yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
     before, after = ((each.affinity or Affinity()).node or () for each in (old_spec, new_spec))
     required = "requiredDuringSchedulingIgnoredDuringExecution"
-    at = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
+    terms_path = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
     if before and len(before) != len(after):
-        yield Cause(at, INVALID, "terms may be neither added nor taken away")
+        yield Cause(terms_path, INVALID, "terms may be neither added nor taken away")
         return
     for number, (old, new) in enumerate(zip(before, after, strict=False)):
         pairs = (old.match_expressions, new.match_expressions), (old.match_fields, new.match_fields)
-        if any(longer[: len(first)] != first for first, longer in pairs):
-            yield Cause(f"{at}[{number}]", INVALID, "requirements may only be added")
+        if any(new_items[: len(old_items)] != old_items for old_items, new_items in pairs):
+            yield Cause(f"{terms_path}[{number}]", INVALID, "requirements may only be added")
 
 
 def _without_mutable_fields(rest: UntypedFields) -> UntypedFields:
     """Return a pod spec's uninterpreted fields without the mutable ones."""
-    if _DEADLINE in rest or _GATES in rest:
-        return rest.discard(_DEADLINE).discard(_GATES)
+    if _DEADLINE_FIELD in rest or _GATES_FIELD in rest:
+        return rest.discard(_DEADLINE_FIELD).discard(_GATES_FIELD)
     return rest
 
 
 def _validate_deadline_update(old: int | None, new: int | None) -> Iterator[Cause]:
     if old is not None and (new is None or new > old):
-        what = "must be less than or equal to previous value" if new else "must not be taken away"
-        yield Cause(f"spec.{_DEADLINE}", INVALID, what)
+        message = (
+            "must be less than or equal to previous value" if new else "must not be taken away"
+        )
+        yield Cause(f"spec.{_DEADLINE_FIELD}", INVALID, message)
 
 
 def _same_toleration(old: Toleration, new: Toleration) -> bool:
@@ -153,10 +159,10 @@ def _same_toleration(old: Toleration, new: Toleration) -> bool:
 def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tuple[Container, ...]:
     """Return the old containers with the new images, keeping the old pull policies."""
     return tuple(
-        decode(Container, encode(each) | {"image": now.image})
-        if now.rest != each.rest
-        else evolve(each, image=now.image)
-        for each, now in zip(old, new, strict=True)
+        decode(Container, encode(each) | {"image": updated.image})
+        if updated.rest != each.rest
+        else evolve(each, image=updated.image)
+        for each, updated in zip(old, new, strict=True)
     )
 
 

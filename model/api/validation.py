@@ -69,13 +69,16 @@ MAX_ANNOTATIONS_SIZE = 256 * 1024
 
 
 def validate_object_meta(obj: KubeObject, not_a_name: NameValidator) -> Causes:
-    """Validate an object's name, namespace, labels, annotations, owners and finalizers."""
+    """Validate an object's name, namespace, labels, annotations, owners and finalizers.
+
+    ``not_a_name`` checks the format of the name, and returns an error message or None.
+    """
     metadata = obj.metadata
     if not metadata.name and not metadata.generate_name:
         yield Cause("metadata.name", REQUIRED, "name or generateName is required")
     yield from _validate_object_name(metadata, not_a_name)
-    if metadata.namespace and (why := dns_label_error(metadata.namespace)) is not None:
-        yield Cause("metadata.namespace", INVALID, f"{metadata.namespace!r}: {why}")
+    if metadata.namespace and (error := dns_label_error(metadata.namespace)) is not None:
+        yield Cause("metadata.namespace", INVALID, f"{metadata.namespace!r}: {error}")
     if metadata.labels:
         yield from _validate_labels_cached(metadata.labels)
     if metadata.annotations:
@@ -91,8 +94,8 @@ def validate_object_meta(obj: KubeObject, not_a_name: NameValidator) -> Causes:
                 finalizer, finalizer_name_error, f"metadata.finalizers[{number}]"
             )
     if {"orphan", "foregroundDeletion"} <= set(metadata.finalizers):
-        what = "finalizer orphan and foregroundDeletion cannot be both set"
-        yield Cause("metadata.finalizers", INVALID, what)
+        message = "finalizer orphan and foregroundDeletion cannot be both set"
+        yield Cause("metadata.finalizers", INVALID, message)
 
 
 @memoize_recent_calls(256)
@@ -104,11 +107,11 @@ def _validate_labels_cached(labels: Mapping[str, str]) -> tuple[Cause, ...]:
 def validate_annotations(annotations: Mapping[str, str]) -> Causes:
     """Validate the keys and the total size of annotations."""
     for key in annotations:
-        if (why := qualified_name_error(key.lower())) is not None:
-            yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {why}")
+        if (error := qualified_name_error(key.lower())) is not None:
+            yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {error}")
     if sum(len(k) + len(v) for k, v in annotations.items()) > MAX_ANNOTATIONS_SIZE:
-        what = f"must have at most {MAX_ANNOTATIONS_SIZE} bytes"
-        yield Cause("metadata.annotations", "FieldValueTooLong", what)
+        message = f"must have at most {MAX_ANNOTATIONS_SIZE} bytes"
+        yield Cause("metadata.annotations", "FieldValueTooLong", message)
 
 
 _KINDS_ALLOWING_ANY_FINALIZER = (
@@ -137,29 +140,29 @@ def _validate_owner_references(owners: tuple[OwnerReference, ...]) -> Causes:
     """Validate that each owner reference is complete and at most one is a controller."""
     has_controller = False
     for number, owner in enumerate(owners):
-        at = f"metadata.ownerReferences[{number}]"
+        field_path = f"metadata.ownerReferences[{number}]"
         if owner.rest.get("apiVersion") is ABSENT:
-            yield Cause(f"{at}.apiVersion", REQUIRED, "must not be empty")
+            yield Cause(f"{field_path}.apiVersion", REQUIRED, "must not be empty")
         for field in ("kind", "name", "uid"):
             if not getattr(owner, field):
-                yield Cause(f"{at}.{field}", REQUIRED, "must not be empty")
+                yield Cause(f"{field_path}.{field}", REQUIRED, "must not be empty")
         if (owner.api_version, owner.kind) == ("v1", "Event"):
-            yield Cause(at, INVALID, "an Event is disallowed from being an owner")
+            yield Cause(field_path, INVALID, "an Event is disallowed from being an owner")
         if owner.controller and has_controller:
-            what = "Only one reference can have Controller set to true"
-            yield Cause("metadata.ownerReferences", INVALID, what)
+            message = "Only one reference can have Controller set to true"
+            yield Cause("metadata.ownerReferences", INVALID, message)
         has_controller = has_controller or owner.controller
 
 
-def _validate_object_name(metadata: ObjectMeta, not_a_name: NameValidator) -> Causes:
-    if metadata.name and (why := not_a_name(metadata.name)) is not None:
-        yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {why}")
+def _validate_object_name(metadata: ObjectMeta, check_name: NameValidator) -> Causes:
+    if metadata.name and (error := check_name(metadata.name)) is not None:
+        yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {error}")
     if metadata.generate_name and not (metadata.name and metadata.uid):
         prefix = metadata.generate_name
         # maskTrailingDash drops two characters, so that a name of any length can be a prefix.
         masked = prefix[:-2] + "a" if prefix[1:].endswith("-") else prefix
-        if (why := not_a_name(masked)) is not None:
-            yield Cause("metadata.generateName", INVALID, f"{prefix!r}: {why}")
+        if (error := check_name(masked)) is not None:
+            yield Cause("metadata.generateName", INVALID, f"{prefix!r}: {error}")
 
 
 subdomain_name: NameValidator = dns_subdomain_error
@@ -195,17 +198,20 @@ def validate_pod(obj: Pod) -> Causes:
     for number, volume in enumerate_list_field(obj.spec.rest, "volumes"):
         if volume.get("image") is not None and not nested_object(volume, "image").get("reference"):
             yield Cause(f"spec.volumes[{number}].image.reference", REQUIRED, "the field is missing")
-    system = nested_object(obj.spec.rest, "os").get("name")
-    if system not in (None, "linux", "windows"):
-        yield Cause("spec.os", NOT_SUPPORTED, f"expected linux or windows, found {system!r}")
+    os_name = nested_object(obj.spec.rest, "os").get("name")
+    if os_name not in (None, "linux", "windows"):
+        yield Cause("spec.os", NOT_SUPPORTED, f"expected linux or windows, found {os_name!r}")
     for number, container in enumerate(obj.spec.containers):
         if container.image != container.image.strip():
-            what = "must not have leading or trailing whitespace"
-            yield Cause(f"spec.containers[{number}].image", INVALID, what)
+            message = "must not have leading or trailing whitespace"
+            yield Cause(f"spec.containers[{number}].image", INVALID, message)
 
 
 def validate_pod_create(obj: Pod) -> Causes:
-    """Validate a Pod on create. Its template may have passed, since these rules are not for it."""
+    """Apply the checks for a new Pod, which do not apply to a workload's pod template.
+
+    A pod can therefore be rejected although its template was accepted.
+    """
     spec = obj.spec
     if spec.affinity is not None or spec.topology_spread_constraints:
         yield from validate_label_key_conflicts(obj)
@@ -228,15 +234,15 @@ def validate_node(obj: Node) -> Causes:
     for number, taint in enumerate(taints):
         yield from validate_label_key(taint.key, f"spec.taints[{number}].key")
         if any((each.key, each.effect) == (taint.key, taint.effect) for each in taints[:number]):
-            what = f"{taint.key} with {taint.effect} is given twice"
-            yield Cause(f"spec.taints[{number}]", DUPLICATE, what)
-        if (why := label_value_error(taint.value)) is not None:
-            yield Cause(f"spec.taints[{number}].value", INVALID, f"{taint.value!r}: {why}")
-        at = f"spec.taints[{number}].effect"
+            message = f"{taint.key} with {taint.effect} is given twice"
+            yield Cause(f"spec.taints[{number}]", DUPLICATE, message)
+        if (error := label_value_error(taint.value)) is not None:
+            yield Cause(f"spec.taints[{number}].value", INVALID, f"{taint.value!r}: {error}")
+        field_path = f"spec.taints[{number}].effect"
         yield from (
-            validate_schema_enum(taint.effect, "core/v1/Taint", "effect", at)
+            validate_schema_enum(taint.effect, "core/v1/Taint", "effect", field_path)
             if taint.effect
-            else validate_required("", at)
+            else validate_required("", field_path)
         )
     networks = obj.spec.rest.get("podCIDRs") or ()
     for number, network in enumerate(networks):
@@ -245,16 +251,16 @@ def validate_node(obj: Node) -> Causes:
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
         if amount < 0:
-            what = f"expected at least 0, found {amount}"
-            yield Cause(f"status.allocatable.{name}", INVALID, what)
+            message = f"expected at least 0, found {amount}"
+            yield Cause(f"status.allocatable.{name}", INVALID, message)
 
 
 def validate_pdb(obj: PodDisruptionBudget) -> Causes:
     """Validate a PodDisruptionBudget."""
     spec = obj.spec
     if spec.min_available is not None and spec.max_unavailable is not None:
-        what = "minAvailable and maxUnavailable are both given; keep one of them"
-        yield Cause("spec", INVALID, what)
+        message = "minAvailable and maxUnavailable are both given; keep one of them"
+        yield Cause("spec", INVALID, message)
     yield from validate_int_or_percent(spec.min_available, "spec.minAvailable", most=100)
     yield from validate_int_or_percent(spec.max_unavailable, "spec.maxUnavailable", most=100)
     if spec.selector is not None:
@@ -272,20 +278,22 @@ def validate_pdb_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> C
 def validate_config_data(obj: ConfigMap | Secret) -> Causes:
     """Validate the keys and the data size of a ConfigMap or a Secret."""
     for key in obj.data:
-        if (why := config_key_error(key)) is not None:
-            yield Cause(f"data[{key}]", INVALID, f"{key!r}: {why}")
+        if (error := config_key_error(key)) is not None:
+            yield Cause(f"data[{key}]", INVALID, f"{key!r}: {error}")
     binary_data = nested_object(obj.rest, "binaryData")
     for key in binary_data:
-        if (why := config_key_error(key)) is not None:
-            yield Cause(f"binaryData[{key}]", INVALID, f"{key!r}: {why}")
+        if (error := config_key_error(key)) is not None:
+            yield Cause(f"binaryData[{key}]", INVALID, f"{key!r}: {error}")
         if key in obj.data:
             yield Cause(f"data[{key}]", INVALID, "duplicate of key present in binaryData")
     if (
         sum(len(str(each)) for part in (obj.data, binary_data) for each in part.values())
         > MAX_CONFIG_DATA_SIZE
     ):
-        at = "data" if isinstance(obj, Secret) else ""
-        yield Cause(at, "FieldValueTooLong", f"must have at most {MAX_CONFIG_DATA_SIZE} bytes")
+        field_path = "data" if isinstance(obj, Secret) else ""
+        yield Cause(
+            field_path, "FieldValueTooLong", f"must have at most {MAX_CONFIG_DATA_SIZE} bytes"
+        )
 
 
 MAX_CONFIG_DATA_SIZE = 1024 * 1024
@@ -309,10 +317,10 @@ def validate_secret(obj: Secret) -> Causes:
             yield Cause(f"data[{key}]", REQUIRED, "Required value")
         elif key.startswith(".docker") and not _is_base64_json_object(obj.data[key]):
             yield Cause(f"data[{key}]", INVALID, "expected a JSON object")
-    account = "kubernetes.io/service-account.name"
+    account_annotation = "kubernetes.io/service-account.name"
     is_token = obj.type == "kubernetes.io/service-account-token"
-    if is_token and not obj.metadata.annotations.get(account):
-        yield Cause(f"metadata.annotations[{account}]", REQUIRED, "the field is missing")
+    if is_token and not obj.metadata.annotations.get(account_annotation):
+        yield Cause(f"metadata.annotations[{account_annotation}]", REQUIRED, "the field is missing")
     if obj.type == "kubernetes.io/basic-auth" and not {"username", "password"} & set(obj.data):
         for key in ("username", "password"):
             yield Cause(
@@ -333,8 +341,8 @@ def _is_base64_json_object(encoded: str) -> bool:
 def validate_namespace(obj: Namespace) -> Causes:
     """Validate a Namespace."""
     for name in obj.spec.finalizers:
-        if (why := finalizer_name_error(name)) is not None:
-            yield Cause("spec.finalizers", INVALID, f"{name!r}: {why}")
+        if (error := finalizer_name_error(name)) is not None:
+            yield Cause("spec.finalizers", INVALID, f"{name!r}: {error}")
 
 
 def validate_lease(obj: Lease) -> Causes:

@@ -19,10 +19,10 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 EPHEMERAL_CLAIMS_ANNOTATION = "wavetank.dev/ephemeral-claims"
-"""Annotation of a pod whose generic ephemeral volumes get claims. Elsewhere they are ignored."""
+"""Marks a pod whose generic ephemeral volumes get claims; other pods' are ignored."""
 
 NO_ATTACH_ANNOTATION = "wavetank.dev/not-attached"
-"""Annotation of a CSI volume, or its class, for its driver's ``attachRequired: false``."""
+"""Marks a CSI volume, or its class, whose driver has ``attachRequired: false``."""
 
 _NON_ATTACHABLE_SOURCES = frozenset(
     {"nfs", "hostPath", "local", "cephfs", "glusterfs", "azureFile"}

@@ -58,7 +58,7 @@ def storage_class_of(
 
 
 def waits_for_first_consumer(of: StorageClass | None) -> bool:
-    """Return whether the class delays binding until a node is chosen for a pod using the claim."""
+    """Return whether the class ``of`` delays binding until a pod using the claim has a node."""
     return of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
 
 
@@ -103,7 +103,7 @@ def find_matching_volumes(
     If any usable volume's claimRef names the claim, only such volumes count. ``of`` is the claim's
     class. ``node`` is the node that must be able to use the volume, or None for no restriction.
     """
-    spec, key = claim.spec, key_of(claim)
+    spec, claim_key = claim.spec, key_of(claim)
     usable = [
         each
         for each in volumes
@@ -117,19 +117,23 @@ def find_matching_volumes(
         and (each.spec.rest.get("volumeMode") == "Block")
         == (spec.rest.get("volumeMode") == "Block")
     ]
-    name = storage_class_name_of(claim) or ("" if of is None else of.metadata.name)
+    class_name = storage_class_name_of(claim) or ("" if of is None else of.metadata.name)
     selector = (
         None if spec.rest.get("volumeName") else label_selector_in_field(spec.rest, "selector")
     )
-    found = [e for e in usable if claim_ref_of(e) in ((key, ""), (key, claim.metadata.uid))] or [
+    # Prefer volumes reserved for this claim. Otherwise take unreserved ones that match its class
+    # and selector.
+    candidates = [
+        e for e in usable if claim_ref_of(e) in ((claim_key, ""), (claim_key, claim.metadata.uid))
+    ] or [
         each
         for each in usable
         if not each.spec.rest.get("claimRef")
-        and storage_class_name_of(each) == name
+        and storage_class_name_of(each) == class_name
         and (selector is None or matches(selector, each.metadata.labels))
     ]
     return sorted(
-        (each for each in found if node is None or volume_affinity_matches(each, node)),
+        (each for each in candidates if node is None or volume_affinity_matches(each, node)),
         key=volume_capacity_bytes,
     )
 
@@ -175,7 +179,7 @@ def _parse_node_selector_terms(
 
 
 def can_provision_for_node(of: StorageClass | None, node: Node) -> bool:
-    """Return whether the class can provision a volume for the node (``allowedTopologies``)."""
+    """Return whether the class ``of`` can provision for the node (``allowedTopologies``)."""
     if of is None or of.provisioner == NO_PROVISIONER:
         return False
     allowed = of.rest.get("allowedTopologies") or ()

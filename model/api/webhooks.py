@@ -51,39 +51,47 @@ _ENUM_VALUES_BY_FIELD = {
 
 def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]:
     """Validate a webhook configuration."""
-    seen: set[str] = set()
+    earlier_names: set[str] = set()
     for number, hook in enumerate_list_field(obj.rest, "webhooks"):
-        at, name = f"webhooks[{number}]", string_field(hook, "name")
+        hook_path, name = f"webhooks[{number}]", string_field(hook, "name")
         if name.count(".") < 2 or not all(name.split(".")):
-            what = "should be a domain with at least three segments separated by dots"
-            yield Cause(f"{at}.name", INVALID if name else REQUIRED, what)
-        if name in seen:
-            yield Cause(f"{at}.name", DUPLICATE, f"{name!r} is given twice")
-        seen.add(name)
+            message = "should be a domain with at least three segments separated by dots"
+            yield Cause(f"{hook_path}.name", INVALID if name else REQUIRED, message)
+        if name in earlier_names:
+            yield Cause(f"{hook_path}.name", DUPLICATE, f"{name!r} is given twice")
+        earlier_names.add(name)
         if not hook.get("admissionReviewVersions"):
             yield Cause(
-                f"{at}.admissionReviewVersions", REQUIRED, "must specify one of v1, v1beta1"
+                f"{hook_path}.admissionReviewVersions", REQUIRED, "must specify one of v1, v1beta1"
             )
         for field, allowed in _ENUM_VALUES_BY_FIELD.items():
             value = hook.get(field)
             if field == "sideEffects" and value is None:
-                yield Cause(f"{at}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}")
+                yield Cause(
+                    f"{hook_path}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}"
+                )
             elif value is not None and value not in allowed:
-                yield Cause(f"{at}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(allowed)}")
+                yield Cause(
+                    f"{hook_path}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(allowed)}"
+                )
         seconds = hook.get("timeoutSeconds", 10)
         if not isinstance(seconds, int) or not 1 <= seconds <= 30:
-            what = "the timeout value must be between 1 and 30 seconds"
-            yield Cause(f"{at}.timeoutSeconds", INVALID, what)
+            message = "the timeout value must be between 1 and 30 seconds"
+            yield Cause(f"{hook_path}.timeoutSeconds", INVALID, message)
         client = hook.get("clientConfig") or NO_UNTYPED_FIELDS
         if ("url" in client) == ("service" in client):
-            yield Cause(f"{at}.clientConfig", REQUIRED, "exactly one of url or service is required")
+            yield Cause(
+                f"{hook_path}.clientConfig", REQUIRED, "exactly one of url or service is required"
+            )
         elif "service" in client:
-            yield from _validate_service_reference(client["service"], f"{at}.clientConfig.service")
+            yield from _validate_service_reference(
+                client["service"], f"{hook_path}.clientConfig.service"
+            )
         yield from _validate_review_versions(
-            hook.get("admissionReviewVersions") or (), f"{at}.admissionReviewVersions"
+            hook.get("admissionReviewVersions") or (), f"{hook_path}.admissionReviewVersions"
         )
-        for place, rule in enumerate_list_field(hook, "rules"):
-            yield from _validate_webhook_rule(rule, f"{at}.rules[{place}]")
+        for index, rule in enumerate_list_field(hook, "rules"):
+            yield from _validate_webhook_rule(rule, f"{hook_path}.rules[{index}]")
 
 
 def _validate_service_reference(service: UntypedFields, path: str) -> Iterator[Cause]:
@@ -110,9 +118,11 @@ def _validate_webhook_rule(rule: UntypedFields, path: str) -> Iterator[Cause]:
         if not rule.get(key):
             yield Cause(f"{path}.{key}", REQUIRED, "the field is missing")
         for number, each in enumerate(rule.get(key) or ()):
-            at = f"{path}.{key}[{number}]"
+            item_path = f"{path}.{key}[{number}]"
             if key == "operations":
-                yield from validate_one_of(each, ("*", "CONNECT", "CREATE", "DELETE", "UPDATE"), at)
+                yield from validate_one_of(
+                    each, ("*", "CONNECT", "CREATE", "DELETE", "UPDATE"), item_path
+                )
             elif key != "apiGroups":
-                yield from validate_required(each, at)
+                yield from validate_required(each, item_path)
     yield from validate_one_of(rule.get("scope"), ("*", "Cluster", "Namespaced"), f"{path}.scope")

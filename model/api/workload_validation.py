@@ -36,21 +36,21 @@ SELECTOR_MISMATCH_MESSAGE = "`selector` does not match template `labels`"
 
 
 def _validate_workload_selector(obj: Workload) -> Causes:
-    spec, at = obj.spec, "spec.selector"
+    spec, path = obj.spec, "spec.selector"
     if spec.rest.get("selector") is ABSENT or (
         not spec.template.spec.containers and spec.selector == LabelSelector()
     ):
         if not isinstance(obj, DaemonSet):
-            yield Cause(at, REQUIRED, "the field is missing")
+            yield Cause(path, REQUIRED, "the field is missing")
         yield Cause("spec.template.metadata.labels", INVALID, SELECTOR_MISMATCH_MESSAGE)
         return
-    causes = tuple(validate_label_selector(spec.selector, at))
+    causes = tuple(validate_label_selector(spec.selector, path))
     yield from causes
     if causes:
         if not isinstance(obj, DaemonSet):
-            yield Cause(at, INVALID, "is not a valid label selector")
+            yield Cause(path, INVALID, "is not a valid label selector")
     elif not spec.selector.match_labels and not spec.selector.match_expressions:
-        yield Cause(at, INVALID, "must select at least one label")
+        yield Cause(path, INVALID, "must select at least one label")
     elif not matches(spec.selector, spec.template.labels):
         yield Cause(
             "spec.template.metadata.labels",
@@ -61,10 +61,10 @@ def _validate_workload_selector(obj: Workload) -> Causes:
 
 def _selector_mismatch_message(selector: LabelSelector, template: PodTemplate) -> str:
     """Return the error message for a selector that does not match the template's labels."""
-    wanted = ", ".join(f"{key}={value}" for key, value in selector.match_labels.items())
+    selected = ", ".join(f"{key}={value}" for key, value in selector.match_labels.items())
     actual = ", ".join(f"{key}={value}" for key, value in template.labels.items())
     return (
-        f"the selector selects {wanted or 'by expressions'}, but the template's labels are "
+        f"the selector selects {selected or 'by expressions'}, but the template's labels are "
         f"{actual or 'none'}; they must match"
     )
 
@@ -126,27 +126,27 @@ def validate_deployment(obj: Deployment) -> Causes:
     yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
     yield from validate_non_negative(spec.progress_deadline_seconds, "spec.progressDeadlineSeconds")
     if spec.progress_deadline_seconds <= spec.min_ready_seconds:
-        what = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
-        yield Cause("spec.progressDeadlineSeconds", INVALID, what)
+        message = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
+        yield Cause("spec.progressDeadlineSeconds", INVALID, message)
 
 
 def _validate_deployment_strategy(obj: Deployment) -> Causes:
     strategy, path = obj.spec.strategy, "spec.strategy.rollingUpdate"
     if strategy.type == "Recreate":
         if strategy.rolling_update is not None:
-            what = "may not be specified when strategy `type` is 'Recreate'"
-            yield Cause(path, FORBIDDEN, what)
+            message = "may not be specified when strategy `type` is 'Recreate'"
+            yield Cause(path, FORBIDDEN, message)
         return
     if strategy.type != "RollingUpdate":
-        what = f"expected RollingUpdate or Recreate, found {strategy.type!r}"
-        yield Cause("spec.strategy", NOT_SUPPORTED, what)
+        message = f"expected RollingUpdate or Recreate, found {strategy.type!r}"
+        yield Cause("spec.strategy", NOT_SUPPORTED, message)
         return
     surge, unavailable = strategy.max_surge, strategy.max_unavailable
     yield from validate_int_or_percent(unavailable, f"{path}.maxUnavailable", most=100)
     yield from validate_int_or_percent(surge, f"{path}.maxSurge")
     if is_zero_or_unset(unavailable) and is_zero_or_unset(surge):
-        what = "may not be 0 when `maxSurge` is 0: no pod could ever be replaced"
-        yield Cause(f"{path}.maxUnavailable", INVALID, what)
+        message = "may not be 0 when `maxSurge` is 0: no pod could ever be replaced"
+        yield Cause(f"{path}.maxUnavailable", INVALID, message)
 
 
 # -- StatefulSets ---------------------------------------------------------------------------------
@@ -156,24 +156,24 @@ def validate_stateful_set(obj: StatefulSet) -> Causes:
     """Validate a StatefulSet."""
     spec = obj.spec
     if spec.pod_management_policy not in ("OrderedReady", "Parallel"):
-        what = f"must be 'OrderedReady' or 'Parallel', found {spec.pod_management_policy!r}"
-        yield Cause("spec.podManagementPolicy", INVALID, what)
+        message = f"must be 'OrderedReady' or 'Parallel', found {spec.pod_management_policy!r}"
+        yield Cause("spec.podManagementPolicy", INVALID, message)
     yield from _validate_stateful_set_strategy(spec.update_strategy, "spec.updateStrategy")
     policy = spec.persistent_volume_claim_retention_policy
     for key, value in (("whenDeleted", policy.when_deleted), ("whenScaled", policy.when_scaled)):
         if value not in ("Retain", "Delete"):
-            at = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
-            yield Cause(at, NOT_SUPPORTED, f"expected Retain or Delete, found {value!r}")
+            path = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
+            yield Cause(path, NOT_SUPPORTED, f"expected Retain or Delete, found {value!r}")
     yield from validate_non_negative(spec.replicas, "spec.replicas")
     yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     yield from validate_non_negative(spec.start, "spec.ordinals.start")
     for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
-        at, name = (
+        path, name = (
             f"spec.template.spec.volumes[{number}]",
             string_field(nested_object(each, "metadata"), "name"),
         )
-        yield from validate_required(name, f"{at}.name", dns_label_error)
-        yield from validate_required(name, f"{at}.persistentVolumeClaim.claimName")
+        yield from validate_required(name, f"{path}.name", dns_label_error)
+        yield from validate_required(name, f"{path}.persistentVolumeClaim.claimName")
     yield from _validate_workload(obj)
 
 
@@ -186,20 +186,20 @@ def validate_stateful_set_create(obj: StatefulSet) -> Causes:
     yield from validate_format(obj.spec.service_name or None, dns_label_error, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
         yield from validate_pvc_template(each, f"spec.volumeClaimTemplates[{number}]")
-    pod = obj.spec.template.spec
-    volumes = [each.get("name") for _, each in enumerate_list_field(pod.rest, "volumes")]
+    pod_spec = obj.spec.template.spec
+    volumes = [each.get("name") for _, each in enumerate_list_field(pod_spec.rest, "volumes")]
     volumes += [
         nested_object(each, "metadata").get("name") for each in obj.spec.volume_claim_templates
     ]
     for key, containers in (
-        ("containers", pod.containers),
-        ("initContainers", pod.init_containers),
+        ("containers", pod_spec.containers),
+        ("initContainers", pod_spec.init_containers),
     ):
         for number, container in enumerate(containers):
-            for place, mount in enumerate_list_field(container.rest, "volumeMounts"):
+            for index, mount in enumerate_list_field(container.rest, "volumeMounts"):
                 if (name := string_field(mount, "name")) not in volumes:
-                    at = f"spec.template.spec.{key}[{number}].volumeMounts[{place}].name"
-                    yield Cause(at, NOT_FOUND, f"there is no volume or claim template {name!r}")
+                    path = f"spec.template.spec.{key}[{number}].volumeMounts[{index}].name"
+                    yield Cause(path, NOT_FOUND, f"there is no volume or claim template {name!r}")
 
 
 def validate_controller_revision(obj: ControllerRevision) -> Causes:
@@ -216,14 +216,16 @@ def _validate_stateful_set_strategy(strategy: StatefulSetUpdateStrategy, path: s
             path, INVALID, f"must be 'RollingUpdate' or 'OnDelete', found {strategy.type!r}"
         )
     elif strategy.type == "OnDelete" and rolling is not None:
-        what = "only allowed for updateStrategy 'RollingUpdate'"
-        yield Cause(f"{path}.rollingUpdate", INVALID, what)
+        message = "only allowed for updateStrategy 'RollingUpdate'"
+        yield Cause(f"{path}.rollingUpdate", INVALID, message)
     if rolling is None:
         return
     yield from validate_non_negative(rolling.partition, f"{path}.rollingUpdate.partition")
-    most = rolling.max_unavailable
-    yield from validate_int_or_percent(most, f"{path}.rollingUpdate.maxUnavailable", most=100)
-    if most is not None and is_zero_or_unset(most):
+    max_unavailable = rolling.max_unavailable
+    yield from validate_int_or_percent(
+        max_unavailable, f"{path}.rollingUpdate.maxUnavailable", most=100
+    )
+    if max_unavailable is not None and is_zero_or_unset(max_unavailable):
         yield Cause(f"{path}.rollingUpdate.maxUnavailable", INVALID, "cannot be 0")
 
 
@@ -241,12 +243,12 @@ def validate_stateful_set_update(old: StatefulSet, new: StatefulSet) -> Causes:
     """Validate a StatefulSet update: only a few spec fields are mutable."""
     before, after = _immutable_spec_fields(old.spec), _immutable_spec_fields(new.spec)
     if before != after:
-        what = (
+        message = (
             "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "
             "'updateStrategy', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are "
             "forbidden"
         )
-        yield Cause("spec", FORBIDDEN, what)
+        yield Cause("spec", FORBIDDEN, message)
 
 
 # -- DaemonSets -----------------------------------------------------------------------------------
@@ -255,26 +257,30 @@ def validate_stateful_set_update(old: StatefulSet, new: StatefulSet) -> Causes:
 def validate_daemon_set(obj: DaemonSet) -> Causes:
     """Validate a DaemonSet."""
     yield from _validate_workload(obj)
-    spec, at = obj.spec, "spec.updateStrategy"
+    spec, strategy_path = obj.spec, "spec.updateStrategy"
     yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     strategy = spec.update_strategy
     if strategy.type not in ("RollingUpdate", "OnDelete"):
         yield Cause(
-            at, NOT_SUPPORTED, f"expected RollingUpdate or OnDelete, found {strategy.type!r}"
+            strategy_path,
+            NOT_SUPPORTED,
+            f"expected RollingUpdate or OnDelete, found {strategy.type!r}",
         )
     if strategy.type == "RollingUpdate" and strategy.rolling_update is not None:
-        yield from _validate_daemon_rolling_update(strategy.rolling_update, f"{at}.rollingUpdate")
+        yield from _validate_daemon_rolling_update(
+            strategy.rolling_update, f"{strategy_path}.rollingUpdate"
+        )
     yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
 
 
-def _validate_daemon_rolling_update(rolling: RollingUpdateDaemonSet, at: str) -> Causes:
+def _validate_daemon_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
     surge, unavailable = rolling.max_surge, rolling.max_unavailable
-    yield from validate_int_or_percent(unavailable, f"{at}.maxUnavailable", most=100)
-    yield from validate_int_or_percent(surge, f"{at}.maxSurge", most=100)
+    yield from validate_int_or_percent(unavailable, f"{path}.maxUnavailable", most=100)
+    yield from validate_int_or_percent(surge, f"{path}.maxSurge", most=100)
     if is_zero_or_unset(unavailable) and is_zero_or_unset(surge):
-        yield Cause(f"{at}.maxUnavailable", REQUIRED, "cannot be 0 when maxSurge is 0")
+        yield Cause(f"{path}.maxUnavailable", REQUIRED, "cannot be 0 when maxSurge is 0")
     elif not is_zero_or_unset(unavailable) and not is_zero_or_unset(surge):
-        yield Cause(f"{at}.maxSurge", INVALID, "may not be set when maxUnavailable is non-zero")
+        yield Cause(f"{path}.maxSurge", INVALID, "may not be set when maxUnavailable is non-zero")
 
 
 # -- status updates -------------------------------------------------------------------------------
@@ -305,11 +311,11 @@ def validate_deployment_status(old: Deployment, new: Deployment) -> Causes:
         yield Cause("status.collisionCount", INVALID, "cannot be decremented")
 
 
-def _validate_replica_counts(replicas: int, **parts: int) -> Causes:
+def _validate_replica_counts(replicas: int, **counts: int) -> Causes:
     yield from validate_non_negative(replicas, "status.replicas")
-    for name, count in parts.items():
+    for name, count in counts.items():
         yield from validate_non_negative(count, f"status.{name}")
         if count > replicas:
             yield Cause(f"status.{name}", INVALID, "cannot be greater than status.replicas")
-    if parts["availableReplicas"] > parts["readyReplicas"]:
+    if counts["availableReplicas"] > counts["readyReplicas"]:
         yield Cause("status.availableReplicas", INVALID, "cannot be greater than readyReplicas")

@@ -147,16 +147,20 @@ def _apply_configuration(
     now: str,
     subresource: str | None,
 ) -> dict[str, Any] | ApplyConflicts:
-    shape = merge_type_of(schema)
+    merge_type = merge_type_of(schema)
     managed = _managed_fields_before_apply(live, schema, now, subresource or "")
     owner = build_manager_id(applied, APPLY, manager, subresource or "")
-    before = managed.get(owner)
-    last_fields = NO_FIELDS if before is None else before.fields
-    applied_fields = without_reset_fields(to_field_set(applied, shape), subresource, schema)
+    old_entry = managed.get(owner)
+    last_fields = NO_FIELDS if old_entry is None else old_entry.fields
+    applied_fields = without_reset_fields(to_field_set(applied, merge_type), subresource, schema)
     version = str(applied.get("apiVersion", ""))
     managed[owner] = VersionedFieldSet(applied_fields, version, now)
-    new = applied if live is None else merge_applied(_without_managed_fields(live), applied, shape)
-    new = _prune_unowned_fields(new, last_fields, managed, shape)
+    new = (
+        applied
+        if live is None
+        else merge_applied(_without_managed_fields(live), applied, merge_type)
+    )
+    new = _prune_unowned_fields(new, last_fields, managed, merge_type)
     comparison = diff_for_subresource(live, new, schema, subresource)
     client_applied = (
         unchanged_last_applied_fields(live or {}, schema)
@@ -167,8 +171,9 @@ def _apply_configuration(
     if conflicts and not force:
         return ApplyConflicts(conflicts)
     managed = remove_ownership(managed, comparison.written | comparison.removed)
+    # An apply that changes nothing keeps the entry's timestamp.
     if live is not None and same_json(_without_managed_fields(live), new):
-        now = "" if before is None else before.time
+        now = "" if old_entry is None else old_entry.time
     managed[owner] = VersionedFieldSet(applied_fields - UNOWNED_FIELDS, version, now)
     if not managed[owner].fields:
         del managed[owner]
@@ -228,16 +233,19 @@ def _managed_fields_before_apply(
 
 
 def _prune_unowned_fields(
-    new: Any, last: FieldSet, managed: ManagedFields, shape: MergeType
+    new: Any, last_applied: FieldSet, managed: ManagedFields, shape: MergeType
 ) -> Any:
     """Remove the fields that the manager previously owned and that no manager owns now."""
     owned = frozenset[FieldPath]().union(*(each.fields for each in managed.values()))
-    if last <= owned:
+    if last_applied <= owned:
         return new
-    last, owned, present = (
-        with_enclosing_fields(each, shape) for each in (last, owned, to_field_set(new, shape))
+    last_applied, owned, present = (
+        with_enclosing_fields(each, shape)
+        for each in (last_applied, owned, to_field_set(new, shape))
     )
-    remaining = remove_fields(new, encode_fields_v1(last), shape)
+    # As in merge.Updater's prune: remove all previously applied fields, add back those that still
+    # have an owner, then add back those that the manager never applied.
+    remaining = remove_fields(new, encode_fields_v1(last_applied), shape)
     remaining = remove_fields(
         new,
         encode_fields_v1(
@@ -245,7 +253,9 @@ def _prune_unowned_fields(
         ),
         shape,
     )
-    removed = (present - with_enclosing_fields(to_field_set(remaining, shape), shape)) & last
+    removed = (
+        present - with_enclosing_fields(to_field_set(remaining, shape), shape)
+    ) & last_applied
     return remove_fields(new, encode_fields_v1(removed), shape)
 
 

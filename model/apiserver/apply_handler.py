@@ -36,13 +36,13 @@ def apply_object(call: RoutedRequest) -> Subroutine:
     """Handle a PATCH of an object or its status with an applied configuration."""
     route, applied = call.route, parse_json_body(call.body)
 
-    def make(found: KeyValue) -> DesiredObject | Response:
-        wanted = _merge_applied_config(call, stored_object_json(found, call), applied)
-        if isinstance(wanted, Response):
-            return wanted
+    def make(stored: KeyValue) -> DesiredObject | Response:
+        merged = _merge_applied_config(call, stored_object_json(stored, call), applied)
+        if isinstance(merged, Response):
+            return merged
         return DesiredObject(
-            default_client_object(_decode_applied_object(call, wanted)),
-            resource_version_in_body(wanted),
+            default_client_object(_decode_applied_object(call, merged)),
+            resource_version_in_body(merged),
         )
 
     response, warnings = yield from update_target_object(call, make)
@@ -56,13 +56,13 @@ def _create_on_apply(call: RoutedRequest, applied: Any) -> Subroutine:
     missing = yield from check_namespace_exists(call.route.namespace)
     if missing is not None:
         return missing
-    wanted = _merge_applied_config(call, None, applied)
-    if isinstance(wanted, Response):
-        return render_error_response(call.route, wanted)
-    new = Create(_decode_applied_object(call, wanted))
+    merged = _merge_applied_config(call, None, applied)
+    if isinstance(merged, Response):
+        return render_error_response(call.route, merged)
+    new = Create(_decode_applied_object(call, merged))
     if new.obj.metadata.uid:
-        why = f"it is not there, with uid {new.obj.metadata.uid} or any other"
-        return render_error_response(call.route, conflict(new.obj.kind, call.route.key, why))
+        message = f"it is not there, with uid {new.obj.metadata.uid} or any other"
+        return render_error_response(call.route, conflict(new.obj.kind, call.route.key, message))
     return (yield from create_and_respond(call, new))
 
 
@@ -70,17 +70,22 @@ def _merge_applied_config(
     call: RoutedRequest, live: dict[str, Any] | None, applied: Any
 ) -> dict[str, Any] | Response:
     """Return the object after the apply, or the response for a conflict or invalid nulls."""
-    row = call.route.row
+    kind_info = call.route.row
     force = bool_query_param(call.query, "force")
-    schema = merge_schema_of(row, call.route.api_version)
+    schema = merge_schema_of(kind_info, call.route.api_version)
     now, subresource = format_time(call.now), call.route.subresource
+    # ``terms.whole`` is true for a custom kind without a status subresource.
     result = apply(
         live, applied, call.manager, force, schema, now, subresource, resets=not call.terms.whole
     )
     if isinstance(result, ApplyConflicts):
         return Response(result.code, result.reason, result.message, causes=result.causes)
-    nulls = () if row.schema is None else validate_applied_nulls(result, row.schema, subresource)
-    return invalid(row.name, call.route.key, nulls) if nulls else result
+    null_errors = (
+        ()
+        if kind_info.schema is None
+        else validate_applied_nulls(result, kind_info.schema, subresource)
+    )
+    return invalid(kind_info.name, call.route.key, null_errors) if null_errors else result
 
 
 def _decode_applied_object(call: RoutedRequest, data: dict[str, Any]) -> Any:

@@ -1,8 +1,11 @@
-"""Runs API server handlers against the atomic store, where every operation completes at once.
+"""Runs API server handlers against the atomic store, where operations complete at once.
 
 This is the specification of how handlers behave on replicated etcd. The store executes one
 transaction at a time. Reads, and transactions that write nothing, are invisible to other clients,
 so a handler runs straight on to its next write.
+
+A handler is a generator that yields the operations in ``effects``. While it is suspended, ``asked``
+is the operation whose result it awaits.
 """
 
 from __future__ import annotations
@@ -54,7 +57,7 @@ class HandlerProgress:
 
 def run_local_effects(handled: HandlerProgress, cache: WatchCache) -> HandlerProgress:
     """Advance the handler for as long as its own server can complete its operations locally."""
-    running, mint = handled.running, handled.mint
+    running, ids = handled.running, handled.mint
     while isinstance(running, SuspendedProgram) and type(running.asked) in IMMEDIATE_REQUEST_TYPES:
         match running.asked:
             case GetFromCache(kind, key):
@@ -64,14 +67,14 @@ def run_local_effects(handled: HandlerProgress, cache: WatchCache) -> HandlerPro
             case GetWatchCache():
                 running = resume_program(running, cache)
             case GenerateUid():
-                uid, mint = mint.uid()
+                uid, ids = ids.uid()
                 running = resume_program(running, uid)
             case GenerateName(prefix):
-                name, mint = mint.name(_avoid_ordinal_collision(prefix, cache))
+                name, ids = ids.name(_avoid_ordinal_collision(prefix, cache))
                 running = resume_program(running, name)
             case _:
                 break
-    return handled if running is handled.running else HandlerProgress(running, mint)
+    return handled if running is handled.running else HandlerProgress(running, ids)
 
 
 def run_through_next_write(
@@ -82,12 +85,12 @@ def run_through_next_write(
     while isinstance(handled.running, SuspendedProgram):
         operation = handled.running.asked
         assert not isinstance(operation, LocalEffect)
-        after, result = store.do(operation)
+        new_store, result = store.do(operation)
         handled = run_local_effects(
             HandlerProgress(resume_program(handled.running, result), handled.mint), cache
         )
-        if after is not store:
-            return after, handled
+        if new_store is not store:
+            return new_store, handled
     return store, handled
 
 
@@ -99,8 +102,8 @@ def run_until_next_write(
     while isinstance(handled.running, SuspendedProgram):
         operation = handled.running.asked
         assert not isinstance(operation, LocalEffect)
-        after, result = store.do(operation)
-        if after is not store:
+        new_store, result = store.do(operation)
+        if new_store is not store:
             break
         handled = run_local_effects(
             HandlerProgress(resume_program(handled.running, result), handled.mint), cache

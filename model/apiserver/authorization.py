@@ -30,14 +30,16 @@ _VERBS_BY_METHOD = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "updat
 
 def request_attributes(method: str, path: str, query: str = "") -> AccessAttributes:
     """Return the attributes of an HTTP request."""
-    place = parse_api_path(path)
-    if place is None:
+    api_path = parse_api_path(path)
+    if api_path is None:
         return AccessAttributes(method.lower(), path=unquote(path))
     verb, options = _VERBS_BY_METHOD.get(method, method.lower()), parse_query(query)
-    if place.parts[0] == "watch" and len(place.parts) > 1:
-        verb, place = "watch", ApiPath(place.group, place.version, place.parts[1:])
-    namespace = place.parts[1] if place.parts[0] == "namespaces" and place.parts[1:] else ""
-    plural, name, subresource, *_ = (*place.within, "", "")
+    if api_path.parts[0] == "watch" and len(api_path.parts) > 1:
+        verb, api_path = "watch", ApiPath(api_path.group, api_path.version, api_path.parts[1:])
+    namespace = (
+        api_path.parts[1] if api_path.parts[0] == "namespaces" and api_path.parts[1:] else ""
+    )
+    plural, name, subresource, *_ = (*api_path.within, "", "")
     if not name and verb == "get":
         verb = "watch" if bool_query_param(options, "watch") else "list"
         for term in options.get("fieldSelector", "").split(","):
@@ -46,7 +48,7 @@ def request_attributes(method: str, path: str, query: str = "") -> AccessAttribu
     elif not name and verb == "delete":
         verb = "deletecollection"
     resource = f"{plural}/{subresource}".removesuffix("/")
-    return AccessAttributes(verb, place.group, resource, namespace, unquote(name))
+    return AccessAttributes(verb, api_path.group, resource, namespace, unquote(name))
 
 
 def check_authorization(
@@ -56,17 +58,22 @@ def check_authorization(
     allowed, reason = policy.authorize(user, access)
     if allowed:
         return None
-    cannot, why = f'User "{user.name}" cannot {access.verb}', f": {reason}" if reason else ""
+    cannot, reason_suffix = (
+        f'User "{user.name}" cannot {access.verb}',
+        f": {reason}" if reason else "",
+    )
     if access.path:
-        return failure_response(403, f'forbidden: {cannot} path "{access.path}"{why}', "Forbidden")
+        return failure_response(
+            403, f'forbidden: {cannot} path "{access.path}"{reason_suffix}', "Forbidden"
+        )
     plural, group = access.resource.partition("/")[0], access.group
     target = f"{plural}.{group}".removesuffix(".") + (f' "{access.name}"' if access.name else "")
     scope = f'in the namespace "{access.namespace}"' if access.namespace else "at the cluster scope"
-    what = f'resource "{access.resource}" in API group "{group}" {scope}'
+    resource_text = f'resource "{access.resource}" in API group "{group}" {scope}'
     details = {"name": access.name, "group": group, "kind": plural}
     return failure_response(
         403,
-        f"{target} is forbidden: {cannot} {what}{why}",
+        f"{target} is forbidden: {cannot} {resource_text}{reason_suffix}",
         "Forbidden",
         {key: value for key, value in details.items() if value},
     )
@@ -93,8 +100,8 @@ def impersonated_user(name: str, groups: Sequence[str] = ()) -> User:
     if account is not None and not groups:
         return service_account_user(*account)
     implied = UNAUTHENTICATED if name == ANONYMOUS_USER else AUTHENTICATED
-    is_stated = implied in groups or UNAUTHENTICATED in groups
-    return User(name, tuple(groups) if is_stated else (*groups, implied))
+    has_auth_group = implied in groups or UNAUTHENTICATED in groups
+    return User(name, tuple(groups) if has_auth_group else (*groups, implied))
 
 
 def impersonation_permissions(name: str, groups: Sequence[str] = ()) -> Iterator[AccessAttributes]:

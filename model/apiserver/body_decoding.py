@@ -129,10 +129,14 @@ def normalize_zero_values(data: Any, name: str) -> Any:
 
 def without_gated_fields(obj: Any, disabled: frozenset[str]) -> Any:
     """Return an object without the fields of the ``disabled`` feature gates."""
-    name = struct_name_of_kind(kind_by_name(obj.kind)) if hasattr(obj, "spec") else None
-    if name is None or not any(gated_fields(data := encode_object(obj), name, disabled)):
+    struct_name = struct_name_of_kind(kind_by_name(obj.kind)) if hasattr(obj, "spec") else None
+    if struct_name is None or not any(
+        gated_fields(data := encode_object(obj), struct_name, disabled)
+    ):
         return obj
-    return decode_object(_filter_struct_fields(data, name, partial(_enabled_fields, disabled)))
+    return decode_object(
+        _filter_struct_fields(data, struct_name, partial(_enabled_fields, disabled))
+    )
 
 
 def prune_to_struct(
@@ -157,14 +161,18 @@ _ZERO_VALUE_FOR_NULL = {"string": "", "byte": "", "quantity": "0"}
 """The value that null decodes to in a list or map, by element type."""
 
 FieldFilter = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
+"""A function of a struct's data and name that yields the (key, value) pairs to keep."""
 
 
-def _filter_struct_fields(data: Any, type: str, fields: FieldFilter) -> Any:
-    """Return the data with each struct reduced to the fields that ``fields`` yields."""
-    inner = type[2:]
+def _filter_struct_fields(data: Any, type: str, field_filter: FieldFilter) -> Any:
+    """Return the data with each struct reduced to the fields that ``field_filter`` yields.
+
+    Nulls become zero values, and quantities get their canonical form.
+    """
+    item_type = type[2:]
     if type.startswith("[]"):
         return (
-            [_filter_struct_fields(item, inner, fields) for item in data]
+            [_filter_struct_fields(item, item_type, field_filter) for item in data]
             if isinstance(data, list)
             else data
         )
@@ -175,13 +183,15 @@ def _filter_struct_fields(data: Any, type: str, fields: FieldFilter) -> Any:
             return canonical_quantity(data.strip() if isinstance(data, str) else data)
         return data
     if type.startswith("{}"):
-        return {key: _filter_struct_fields(item, inner, fields) for key, item in data.items()}
+        return {
+            key: _filter_struct_fields(item, item_type, field_filter) for key, item in data.items()
+        }
     if "/" not in type:
         return data
     known = struct_fields(type)
     return {
-        key: _filter_struct_fields(value, known[key].type, fields) if key in known else value
-        for key, value in fields(data, type)
+        key: _filter_struct_fields(value, known[key].type, field_filter) if key in known else value
+        for key, value in field_filter(data, type)
     }
 
 

@@ -43,9 +43,9 @@ def disabled_feature_gates(settings: Mapping[str, bool], release: str) -> frozen
 
 def complete_cluster_admission(base: Admission, cluster: Any) -> Admission:
     """Return the admission configuration for the ``KubeConfig`` of a complete cluster."""
-    off = cluster.disabled_admission_plugins
+    disabled = cluster.disabled_admission_plugins
     enabled = {name: name for name in base.plugins} | _EXTRA_PLUGINS
-    plugins = (plugin for name, plugin in enabled.items() if name not in off)
+    plugins = (plugin for name, plugin in enabled.items() if name not in disabled)
     return evolve(
         base,
         plugins=(*plugins, config.EPHEMERAL_CLAIMS_PLUGIN, config.CEL_COMPILATION_PLUGIN),

@@ -35,15 +35,15 @@ _WEBHOOK_TIMEOUT_SECONDS = 30
 
 def check_conversion(route: Route, method: str, admission: Admission) -> Subroutine:
     """Return an error response if the request needs a conversion that fails, otherwise None."""
-    row = route.row
-    definition = (yield from cached_crd_of(row)) if row.cls is CustomResource else None
+    kind_info = route.row
+    definition = (yield from cached_crd_of(kind_info)) if kind_info.cls is CustomResource else None
     if definition is None:
         return None
-    why = conversion_error(definition, row.version, admission)
-    if why is None or not (yield from _has_object_to_convert(route, method)):
+    error = conversion_error(definition, kind_info.version, admission)
+    if error is None or not (yield from _has_object_to_convert(route, method)):
         return None
-    stored = f"{row.group}/{storage_version_of(definition)}, Kind={row.kind}"
-    return failure_response(500, f"conversion webhook for {stored} failed: {why}")
+    stored = f"{kind_info.group}/{storage_version_of(definition)}, Kind={kind_info.kind}"
+    return failure_response(500, f"conversion webhook for {stored} failed: {error}")
 
 
 def run_with_conversion(handler: Subroutine, route: Route, admission: Admission) -> Subroutine:
@@ -90,5 +90,5 @@ def _has_object_to_convert(route: Route, method: str) -> Subroutine:
         return True
     if route.name:
         return (yield from etcd_get(store_key(route.row.name, route.key))) is not None
-    found: ListResult | HttpResponse = yield from fetch_list(route, ListOptions())
-    return isinstance(found, ListResult) and bool(found.found)
+    result: ListResult | HttpResponse = yield from fetch_list(route, ListOptions())
+    return isinstance(result, ListResult) and bool(result.found)

@@ -127,14 +127,16 @@ def delete_crd(request: Delete, now: Moment, terms: HandlerOptions) -> Handler:
 
     def marked(found: KeyValue) -> PreparedTxn | Response:
         metadata = found.value.metadata
-        if why := delete_precondition_error(found, request):
-            return conflict(request.kind, request.key, why)
+        if error := delete_precondition_error(found, request):
+            return conflict(request.kind, request.key, error)
         if metadata.deletion_timestamp is not None:
             return prepare_deletion(found, request, now, terms)
         finalizers = tuple(dict.fromkeys((*metadata.finalizers, CRD_CLEANUP_FINALIZER)))
         metadata = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
-        ending = _with_crd_condition(found.value, now, "Terminating", *_INSTANCE_DELETION_PENDING)
-        return prepare_update_txn(found, evolve(ending, metadata=metadata))
+        terminating = _with_crd_condition(
+            found.value, now, "Terminating", *_INSTANCE_DELETION_PENDING
+        )
+        return prepare_update_txn(found, evolve(terminating, metadata=metadata))
 
     def emptying(found: KeyValue) -> PreparedTxn:
         return prepare_update_txn(
@@ -159,26 +161,32 @@ def delete_crd(request: Delete, now: Moment, terms: HandlerOptions) -> Handler:
 
 def _list_custom_resources(definition: CustomResourceDefinition) -> Subroutine:
     """Read the CRD's custom resources from etcd; none are found if no version is served."""
-    for _, row in kinds_from_crd(definition):
-        return (yield from etcd_get_prefix(store_prefix(row.name)))
+    for _, kind_info in kinds_from_crd(definition):
+        return (yield from etcd_get_prefix(store_prefix(kind_info.name)))
     return ()
 
 
 def _remove_cleanup_finalizer(
-    definition: CustomResourceDefinition, terms: HandlerOptions
+    definition: CustomResourceDefinition, options: HandlerOptions
 ) -> Subroutine:
     """Drop the cleanup finalizer of an empty CRD, and remove the CRD if it has no other."""
 
     def decide(found: KeyValue) -> PreparedTxn:
         emptied = _with_crd_condition(
-            found.value, terms.now, "Terminating", *_INSTANCE_DELETION_COMPLETED
+            found.value, options.now, "Terminating", *_INSTANCE_DELETION_COMPLETED
         )
-        left = tuple(each for each in emptied.metadata.finalizers if each != CRD_CLEANUP_FINALIZER)
-        freed = evolve(emptied, metadata=evolve(emptied.metadata, finalizers=left))
-        return prepare_update_txn(found, freed) if left else prepare_delete_txn(found, freed)
+        remaining = tuple(
+            each for each in emptied.metadata.finalizers if each != CRD_CLEANUP_FINALIZER
+        )
+        finalized = evolve(emptied, metadata=evolve(emptied.metadata, finalizers=remaining))
+        return (
+            prepare_update_txn(found, finalized)
+            if remaining
+            else prepare_delete_txn(found, finalized)
+        )
 
     if not (yield from _list_custom_resources(definition)):
-        yield from guaranteed_update(definition.kind, key_of(definition), decide, terms)
+        yield from guaranteed_update(definition.kind, key_of(definition), decide, options)
 
 
 def finalize_crd_if_empty(terms: HandlerOptions) -> Subroutine:

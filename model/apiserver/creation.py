@@ -62,17 +62,21 @@ def handle_create(
     storage backend rejects it, after all other checks. ``denied`` is the response to a valid object
     if the user may not create it.
     """
-    given = request.obj if terms.whole else kind_by_name(request.obj.kind).new(request.obj)
-    obj = prepare_for_storage(given)
-    about = AdmissionAttributes(CREATE, obj, defined=terms.row)
-    obj = yield from run_mutating_admission(about, terms)
+    # Reset the client's status, unless the kind has no status subresource (``whole``).
+    prepared = request.obj if terms.whole else kind_by_name(request.obj.kind).new(request.obj)
+    obj = prepare_for_storage(prepared)
+    attributes = AdmissionAttributes(CREATE, obj, defined=terms.row)
+    obj = yield from run_mutating_admission(attributes, terms)
     if isinstance(obj, Response):
         return obj
     if terms.in_full:  # otherwise a rejected object does not consume a generated name
         obj = yield from _with_generated_name(obj)
+    # ``in_full`` adds the steps that only real clients observe, such as address allocation.
     if isinstance(obj, Service) and terms.in_full:
-        return (yield from _create_service(evolve(about, obj=obj), now, terms, version, denied))
-    obj = yield from _validate_and_admit(about, obj, now, terms, denied)
+        return (
+            yield from _create_service(evolve(attributes, obj=obj), now, terms, version, denied)
+        )
+    obj = yield from _validate_and_admit(attributes, obj, now, terms, denied)
     if isinstance(obj, Response):
         return obj
     is_definition = isinstance(obj, CustomResourceDefinition) and terms.in_full
@@ -97,9 +101,9 @@ MAX_GENERATE_NAME_PREFIX = 58
 
 
 def _create_service(
-    about: AdmissionAttributes,
+    attributes: AdmissionAttributes,
     now: Moment,
-    terms: HandlerOptions,
+    options: HandlerOptions,
     version: int,
     denied: Response | None,
 ) -> Handler:
@@ -108,39 +112,43 @@ def _create_service(
     Recent releases allocate before they validate, so an invalid Service holds addresses briefly.
     """
     causes = (
-        tuple(validate_object_create(about.obj)) if terms.release.looks_at_services_first else ()
+        tuple(validate_object_create(attributes.obj))
+        if options.release.looks_at_services_first
+        else ()
     )
     if causes:
-        return invalid(Service.kind, key_of(about.obj), causes)
-    service = evolve(about.obj, metadata=evolve(about.obj.metadata, creation_timestamp=now))
-    allocated = yield from allocate_ips_and_ports(service, None, terms)
+        return invalid(Service.kind, key_of(attributes.obj), causes)
+    service = evolve(
+        attributes.obj, metadata=evolve(attributes.obj.metadata, creation_timestamp=now)
+    )
+    allocated = yield from allocate_ips_and_ports(service, None, options)
     if isinstance(allocated, Response):
         return allocated
-    validated = yield from _validate_and_admit(about, allocated, now, terms, denied)
+    validated = yield from _validate_and_admit(attributes, allocated, now, options, denied)
     response = (
         validated
         if isinstance(validated, Response)
-        else (yield from _create_in_etcd(validated, terms, version))
+        else (yield from _create_in_etcd(validated, options, version))
     )
     if not response.ok:
-        yield from release_ips_and_ports(allocated, terms)
+        yield from release_ips_and_ports(allocated, options)
     return response
 
 
 def _validate_and_admit(
-    about: AdmissionAttributes,
+    attributes: AdmissionAttributes,
     obj: Any,
     now: Moment,
-    terms: HandlerOptions,
+    options: HandlerOptions,
     denied: Response | None,
 ) -> Subroutine:
     """Validate and admit the object; return it ready to store, or the rejection."""
-    gates = terms.admission.disabled_gates
+    gates = options.admission.disabled_gates
     causes = (
-        *validate_new_object(obj, terms.api_version, gates),
-        *validate_custom_resource(obj, None, terms),
+        *validate_new_object(obj, options.api_version, gates),
+        *validate_custom_resource(obj, None, options),
     )
-    if obj.kind in CLAIM_KINDS and terms.api_version:
+    if obj.kind in CLAIM_KINDS and options.api_version:
         namespace = yield from etcd_get(store_key("Namespace", obj.metadata.namespace))
         labels = namespace.value.metadata.labels if namespace else {}
         causes += tuple(validate_admin_access(obj, labels))
@@ -150,17 +158,19 @@ def _validate_and_admit(
             obj.kind, key_of(obj) + ("" if metadata.name else metadata.generate_name), causes
         )
     obj = prepare_for_create(
-        (yield from _with_generated_name(obj)), (yield GenerateUid()), now, terms
+        (yield from _with_generated_name(obj)), (yield GenerateUid()), now, options
     )
     causes = tuple(validate_new_job_selector(obj)) if isinstance(obj, Job) else ()
     if causes:
         return invalid(obj.kind, key_of(obj), causes)
     rejection: Response | None = denied or (
-        yield from run_validating_admission(evolve(about, obj=obj), terms)
+        yield from run_validating_admission(evolve(attributes, obj=obj), options)
     )
     if rejection is not None:
         return rejection
-    return apply_storage_schema(apply_create_strategy(obj, now), terms) if terms.in_full else obj
+    return (
+        apply_storage_schema(apply_create_strategy(obj, now), options) if options.in_full else obj
+    )
 
 
 VERSION_ON_CREATE_MESSAGE = "resourceVersion should not be set on objects to be created"
@@ -203,12 +213,13 @@ def prepare_for_create(
     obj: Any, uid: str, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
 ) -> Any:
     """Return the new object with the fields that the server sets on creation."""
-    row = kind_by_name(obj.kind)
-    counted = row.has_generation and obj.kind not in terms.release.uncounted
+    kind_info = kind_by_name(obj.kind)
+    has_generation = kind_info.has_generation and obj.kind not in terms.release.uncounted
     metadata = evolve(
         obj.metadata,
         uid=uid,
-        generation=1 if counted else obj.metadata.generation * terms.in_full,
+        # For a kind without generations, a real client's value is kept; otherwise it is 0.
+        generation=1 if has_generation else obj.metadata.generation * terms.in_full,
         creation_timestamp=now,
         deletion_timestamp=None,
         deletion_grace_period_seconds=None,

@@ -63,14 +63,14 @@ def find_custom_kind(kind: str) -> Subroutine:
     definitions: tuple[CustomResourceDefinition, ...] = yield ListFromCache(
         CustomResourceDefinition.kind
     )
-    found = None
+    match = None
     for definition in definitions:
-        for _, row in kinds_from_crd(definition):
-            if row.name == kind and (
-                found is None or row.version == storage_version_of(definition)
+        for _, kind_info in kinds_from_crd(definition):
+            if kind_info.name == kind and (
+                match is None or kind_info.version == storage_version_of(definition)
             ):
-                found = row
-    return found
+                match = kind_info
+    return match
 
 
 def storage_version_of(definition: CustomResourceDefinition) -> str:
@@ -89,10 +89,10 @@ def prune_and_default_resource(obj: CustomResource, row: Kind) -> CustomResource
 
 def apply_storage_schema(obj: Any, terms: HandlerOptions) -> Any:
     """Return a custom resource pruned and defaulted by the schema of the storage version."""
-    row = terms.row
-    if row is None or row.schema is None:
+    kind_info = terms.row
+    if kind_info is None or kind_info.schema is None:
         return obj
-    return prune_and_default_resource(obj, evolve(row, schema=row.schema.stored))
+    return prune_and_default_resource(obj, evolve(kind_info, schema=kind_info.schema.stored))
 
 
 def validate_custom_resource(
@@ -133,10 +133,11 @@ def validate_applied_nulls(
     data: Any, schema: StructuralSchema, subresource: str
 ) -> tuple[Cause, ...]:
     """Return errors for nulls that the schema forbids; server-side apply does not prune them."""
-    found = validate_against_schema(
+    causes = validate_against_schema(
         apply_schema_defaults(data, schema.root, keeps_nulls=True), schema.root, "", ABSENT
     )
-    nulls = (each for each in found if each.message.endswith(f": {describe_json_value(None)}"))
+    nulls = (each for each in causes if each.message.endswith(f": {describe_json_value(None)}"))
+    # A status write reports only errors in the status, and any other write only the rest.
     return tuple(each for each in nulls if each.field.startswith("status") == bool(subresource))
 
 

@@ -63,7 +63,7 @@ def default_rbac_objects() -> tuple[Any, ...]:
 def _build_policy_rule(
     verbs: str, groups: str, resources: str, names: str = ""
 ) -> dict[str, list[str]]:
-    spelled = [
+    verb_names = [
         verb
         for word in verbs.split(",")
         for verb in (
@@ -71,9 +71,9 @@ def _build_policy_rule(
         )
     ]
     if groups == "url":
-        return {"verbs": spelled, "nonResourceURLs": resources.split(",")}
+        return {"verbs": verb_names, "nonResourceURLs": resources.split(",")}
     api_groups = ["" if each == "core" else each for each in groups.split(",")]
-    rule = {"verbs": spelled, "apiGroups": api_groups, "resources": resources.split(",")}
+    rule = {"verbs": verb_names, "apiGroups": api_groups, "resources": resources.split(",")}
     return rule | ({"resourceNames": names.split(",")} if names else {})
 
 
@@ -81,8 +81,8 @@ def _build_role_binding(namespace: str, role: str, name: str, *subjects: str) ->
     fields = {
         "roleRef": {"kind": Role.kind if namespace else ClusterRole.kind, "name": role},
         "subjects": [
-            {"kind": _SUBJECT_KINDS[kind], "name": who, "namespace": "kube-system"}
-            for kind, who in (each.split("=") for each in subjects)
+            {"kind": _SUBJECT_KINDS[kind], "name": subject_name, "namespace": "kube-system"}
+            for kind, subject_name in (each.split("=") for each in subjects)
         ],
     }
     meta = ObjectMeta(role if name == "." else name, namespace)

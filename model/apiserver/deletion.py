@@ -53,11 +53,12 @@ def handle_delete(
     )
     if not response.ok or not terms.in_full or terms.dry_run:
         return response
-    is_gone = isinstance(response, RemovedResponse)
-    is_free = is_gone or terms.release.looks_at_services_first
-    if isinstance(response.obj, Service) and is_free:
+    is_removed = isinstance(response, RemovedResponse)
+    # Older releases free a Service's addresses even if a finalizer keeps the Service.
+    can_release_ips = is_removed or terms.release.looks_at_services_first
+    if isinstance(response.obj, Service) and can_release_ips:
         yield from release_ips_and_ports(response.obj, terms)
-    if is_gone or not is_ready_for_removal(response.obj.metadata):
+    if is_removed or not is_ready_for_removal(response.obj.metadata):
         return response
     removal: Response = yield from guaranteed_update(
         kind, key, lambda found: prepare_delete_txn(found, found.value), terms
@@ -69,17 +70,19 @@ def prepare_deletion(
     found: KeyValue, request: Delete, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
 ) -> PreparedTxn | Response:
     """Return the transaction that deletes the object or marks it for deletion, or a response."""
-    why = delete_precondition_error(found, request)
-    if why is not None:
-        return conflict(request.kind, request.key, why)
+    error = delete_precondition_error(found, request)
+    if error is not None:
+        return conflict(request.kind, request.key, error)
     obj = default_job_labels(found.value)
     grace = grace_period_for_delete(obj, request)
     if grace is None:
         return Response(obj=obj, resource_version=found.mod_revision)
     finalizers = finalizers_after_delete(obj, request)
-    is_first = obj.metadata.deletion_grace_period_seconds != 0
-    is_marked_first = terms.in_full and _supports_graceful_deletion(obj) and is_first
-    if grace == 0 and not finalizers and not is_marked_first:
+    is_not_yet_immediate = obj.metadata.deletion_grace_period_seconds != 0
+    # For real clients (``in_full``), even a pod that is deleted immediately is first marked in a
+    # separate write.
+    needs_marking = terms.in_full and _supports_graceful_deletion(obj) and is_not_yet_immediate
+    if grace == 0 and not finalizers and not needs_marking:
         if obj.metadata.finalizers and request.resource_version is not None and terms.in_full:
             return conflict(request.kind, request.key, LOST_VERSION_CONFLICT_MESSAGE)
         return prepare_delete_txn(found, obj)
@@ -131,19 +134,23 @@ def finalizers_after_delete(obj: Any, request: Delete) -> tuple[str, ...]:
     kind's default.
     """
     existing: tuple[str, ...] = obj.metadata.finalizers
-    row = kind_by_name(obj.kind)
-    if row.uncollected:
+    kind_info = kind_by_name(obj.kind)
+    if kind_info.uncollected:
         return existing
-    wanted = _FINALIZER_BY_PROPAGATION.get(request.propagation)
+    gc_finalizer = _FINALIZER_BY_PROPAGATION.get(request.propagation)
     if request.propagation is None:
-        own = [name for name in existing if name in (ORPHAN_FINALIZER, FOREGROUND_FINALIZER)]
-        wanted = own[0] if own else ORPHAN_FINALIZER if row.orphans else None
+        existing_gc = [
+            name for name in existing if name in (ORPHAN_FINALIZER, FOREGROUND_FINALIZER)
+        ]
+        gc_finalizer = (
+            existing_gc[0] if existing_gc else ORPHAN_FINALIZER if kind_info.orphans else None
+        )
     kept = tuple(
         name
         for name in existing
-        if name not in (FOREGROUND_FINALIZER, ORPHAN_FINALIZER) or name == wanted
+        if name not in (FOREGROUND_FINALIZER, ORPHAN_FINALIZER) or name == gc_finalizer
     )
-    return kept if wanted is None or wanted in kept else (*kept, wanted)
+    return kept if gc_finalizer is None or gc_finalizer in kept else (*kept, gc_finalizer)
 
 
 def _mark_for_deletion(
@@ -158,8 +165,8 @@ def _mark_for_deletion(
             deletion_timestamp=now + grace,
             deletion_grace_period_seconds=grace,
         )
-    before = metadata.deletion_grace_period_seconds or 0
-    requested_at = metadata.deletion_timestamp - before
+    old_grace = metadata.deletion_grace_period_seconds or 0
+    requested_at = metadata.deletion_timestamp - old_grace
     return evolve(
         metadata,
         finalizers=finalizers,

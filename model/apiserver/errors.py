@@ -12,8 +12,8 @@ from wavetank.model.apiserver.requests import Response
 
 def already_exists(kind: str, key: str, is_going: bool) -> Response:
     """Return 409 AlreadyExists; ``is_going`` is true if the existing object is being deleted."""
-    going = "object is being deleted: " if is_going else ""
-    return Response(409, "AlreadyExists", f"{going}{kind} {key} already exists")
+    prefix = "object is being deleted: " if is_going else ""
+    return Response(409, "AlreadyExists", f"{prefix}{kind} {key} already exists")
 
 
 def conflict(kind: str, key: str, why: str) -> Response:
@@ -50,8 +50,8 @@ def namespace_terminating(kind: str, name: str, namespace: str) -> Response:
 
 def invalid(kind: str, key: str, causes: tuple[Cause, ...]) -> Response:
     """Return 422 Invalid with the given validation errors."""
-    why = "; ".join(f"{cause.field}: {cause.message}" for cause in causes)
-    return Response(422, "Invalid", f"{kind} {key} is invalid: {why}", causes=causes)
+    details = "; ".join(f"{cause.field}: {cause.message}" for cause in causes)
+    return Response(422, "Invalid", f"{kind} {key} is invalid: {details}", causes=causes)
 
 
 def too_many_requests(kind: str, key: str, why: str) -> Response:

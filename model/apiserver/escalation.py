@@ -35,10 +35,10 @@ def check_no_escalation(about: AdmissionAttributes, user: User) -> Subroutine:
     if about.old is not None and _only_changes_gc_fields(about):
         return None
     kind, name = (obj.kind, obj.metadata.name if about.old else "") if is_role else role_ref_of(obj)
-    waiver = AccessAttributes(
+    bypass = AccessAttributes(
         "escalate" if is_role else "bind", RBAC_GROUP, f"{kind.lower()}s", namespace, name
     )
-    if policy.authorize(user, waiver).allowed:
+    if policy.authorize(user, bypass).allowed:
         return None
     if is_role:
         aggregates = any(each and "aggregationRule" in each.rest for each in (obj, about.old))
@@ -58,25 +58,27 @@ def check_no_escalation(about: AdmissionAttributes, user: User) -> Subroutine:
     )
     if not missing:
         return None
-    who = f'user "{user.name}" (groups={_format_go_list(user.groups)})'
+    user_text = f'user "{user.name}" (groups={_format_go_list(user.groups)})'
     lines = "\n".join(_format_policy_rules(missing))
     return about.refused(
-        f"{who} is attempting to grant RBAC permissions not currently held:\n{lines}"
+        f"{user_text} is attempting to grant RBAC permissions not currently held:\n{lines}"
     )
 
 
-def _only_changes_gc_fields(about: AdmissionAttributes) -> bool:
+def _only_changes_gc_fields(attributes: AdmissionAttributes) -> bool:
     """Return whether an update changes nothing but finalizers and owner references."""
-    old, new = about.old.metadata, about.obj.metadata
+    old, new = attributes.old.metadata, attributes.obj.metadata
     is_same = (old.labels, old.annotations) == (new.labels, new.annotations)
-    return is_same and about.old.rest == about.obj.rest
+    return is_same and attributes.old.rest == attributes.obj.rest
 
 
 def _missing_permissions(
-    policy: RbacPolicy, user: User, namespace: str, wanted: Iterable[AccessAttributes]
+    policy: RbacPolicy, user: User, namespace: str, requested: Iterable[AccessAttributes]
 ) -> list[AccessAttributes]:
     held = policy.rules_for(user, namespace)
-    return [each for each in dict.fromkeys(wanted) if not any(rule_allows(r, each) for r in held)]
+    return [
+        each for each in dict.fromkeys(requested) if not any(rule_allows(r, each) for r in held)
+    ]
 
 
 def _expand_rule(rule: UntypedFields) -> Iterator[AccessAttributes]:
@@ -90,8 +92,8 @@ def _expand_rule(rule: UntypedFields) -> Iterator[AccessAttributes]:
     yield from (AccessAttributes(verb, path=url) for verb, url in product(verbs, urls))
 
 
-def _format_go_list(words: Iterable[str]) -> str:
-    return f"[{' '.join(map(to_canonical_json, words))}]"
+def _format_go_list(values: Iterable[str]) -> str:
+    return f"[{' '.join(map(to_canonical_json, values))}]"
 
 
 def _format_policy_rules(accesses: Iterable[AccessAttributes]) -> list[str]:
@@ -108,5 +110,6 @@ def _format_policy_rules(accesses: Iterable[AccessAttributes]) -> list[str]:
         else:
             verbs[target, ""].append(each.verb)
     return sorted(
-        f"{{{target}, Verbs:{_format_go_list(found)}}}" for (target, _), found in verbs.items()
+        f"{{{target}, Verbs:{_format_go_list(rule_verbs)}}}"
+        for (target, _), rule_verbs in verbs.items()
     )

@@ -27,6 +27,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Moment
 
 MAX_DISRUPTED_PODS = 2000
+"""Evictions are refused while a budget lists more than this many ``disruptedPods``."""
 
 
 def handle_eviction(
@@ -100,9 +101,11 @@ def _add_condition_and_delete(request: Delete, now: Moment, terms: HandlerOption
 def _prepare_disruption_target(found: KeyValue, now: Moment) -> PreparedTxn | Response:
     """Return the transaction that sets DisruptionTarget, or a response if it is already set."""
     pod: Pod = found.value
-    before = pod.status.conditions
-    conditions = with_pod_condition(before, evolve(EVICTION_CONDITION, last_transition_time=now))
-    if conditions == before:
+    old_conditions = pod.status.conditions
+    conditions = with_pod_condition(
+        old_conditions, evolve(EVICTION_CONDITION, last_transition_time=now)
+    )
+    if conditions == old_conditions:
         return Response(obj=pod, resource_version=found.mod_revision)
     return prepare_update_txn(found, evolve(pod, status=evolve(pod.status, conditions=conditions)))
 
@@ -133,7 +136,11 @@ def can_evict_unready_pod(budget: PodDisruptionBudget) -> bool:
 def prepare_budget_decrement(
     found: KeyValue, pod: Pod, now: Moment, in_full: bool
 ) -> PreparedTxn | Response:
-    """Return the transaction that consumes one disruption for this pod, or a rejection."""
+    """Return the transaction that consumes one disruption for this pod, or a rejection.
+
+    ``found`` is the stored budget. With ``in_full``, consuming the last disruption also sets the
+    condition DisruptionAllowed=False.
+    """
     budget: PodDisruptionBudget = found.value
     rejection = check_disruption_allowed(budget)
     if rejection is not None:
@@ -159,11 +166,11 @@ def prepare_budget_decrement(
 def _no_disruptions_condition(budget: PodDisruptionBudget, now: Moment) -> FrozenJson:
     """Return the DisruptionAllowed=False condition, set when the last disruption is consumed."""
     condition = {"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods"}
-    when = {
+    observed = {
         "observedGeneration": budget.status.observed_generation,
         "lastTransitionTime": format_time(now),
     }
-    return freeze({**condition, **when, "message": ""})
+    return freeze({**condition, **observed, "message": ""})
 
 
 def can_ignore_budgets(pod: Pod) -> bool:
@@ -177,9 +184,9 @@ def can_ignore_budgets(pod: Pod) -> bool:
 def list_matching_budgets(pod: Pod) -> Subroutine:
     """Read from etcd the PodDisruptionBudgets that select the pod."""
     prefix = store_prefix(PodDisruptionBudget.kind) + pod.metadata.namespace + "/"
-    found: tuple[KeyValue, ...] = yield from etcd_get_prefix(prefix)
+    budgets: tuple[KeyValue, ...] = yield from etcd_get_prefix(prefix)
     labels = pod.metadata.labels
-    return tuple(each for each in found if matches(each.value.spec.selector, labels))
+    return tuple(each for each in budgets if matches(each.value.spec.selector, labels))
 
 
 def check_disruption_allowed(budget: PodDisruptionBudget) -> Response | None:

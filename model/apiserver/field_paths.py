@@ -35,16 +35,16 @@ def encode_fields_v1(fields: Iterable[FieldPath]) -> FieldsV1Tree:
 def _drop_leaf_markers(node: FieldsV1Tree) -> FieldsV1Tree:
     """Drop the ``.`` marker from nodes that have no other children."""
     return {
-        element: {} if inside.keys() == {MEMBER_MARKER} else _drop_leaf_markers(inside)
-        for element, inside in sorted(node.items())
+        element: {} if children.keys() == {MEMBER_MARKER} else _drop_leaf_markers(children)
+        for element, children in sorted(node.items())
     }
 
 
 def is_fields_v1(said: Any) -> bool:
     """Return whether JSON data has the form of a ``fieldsV1`` tree."""
     return isinstance(said, dict) and all(
-        (element == MEMBER_MARKER or element[1:2] == ":") and is_fields_v1(inside)
-        for element, inside in said.items()
+        (element == MEMBER_MARKER or element[1:2] == ":") and is_fields_v1(children)
+        for element, children in said.items()
     )
 
 
@@ -54,11 +54,11 @@ def decode_fields_v1(tree: FieldsV1Tree) -> FieldSet:
 
 
 def _paths_in_tree(tree: FieldsV1Tree, path: FieldPath) -> Iterator[FieldPath]:
-    for element, inside in tree.items():
+    for element, children in tree.items():
         if element == MEMBER_MARKER:
             yield path
         elif element.startswith(("f:", "k:", "v:", "i:")):
-            yield from _paths_in_tree(inside or {MEMBER_MARKER: {}}, (*path, element))
+            yield from _paths_in_tree(children or {MEMBER_MARKER: {}}, (*path, element))
 
 
 def sorted_field_paths(fields: FieldSet) -> list[FieldPath]:

@@ -35,7 +35,7 @@ from wavetank.model.values import frozen
 CONTROLLER_ADMISSION = evolve(
     POLICY_ENFORCING_ADMISSION, plugins=(*POLICY_ENFORCING_ADMISSION.plugins, POD_SECURITY_PLUGIN)
 )
-"""The admission control that the model's own controllers meet."""
+"""The admission configuration that applies to the model's own controllers."""
 
 _PATCH_TYPES = {"json-patch": "json", "strategic": "strategic", "apply-patch": "apply"}
 
@@ -74,9 +74,11 @@ def handle_forwarded_request(
 
 def built_in_route(path: str) -> Route | None:
     """Return the route of a path, or None unless it names a built-in kind."""
-    place = parse_api_path(path)
-    row = place and served_kinds(CURRENT_RELEASE).get((place.api_version, place.plural))
-    return resolve_route(place, row) if place and row else None
+    api_path = parse_api_path(path)
+    kind_info = api_path and served_kinds(CURRENT_RELEASE).get(
+        (api_path.api_version, api_path.plural)
+    )
+    return resolve_route(api_path, kind_info) if api_path and kind_info else None
 
 
 def to_typed_request(request: HttpRequest) -> typed.Request:
@@ -91,28 +93,32 @@ def to_typed_request(request: HttpRequest) -> typed.Request:
 
 
 def _typed_request_for_route(request: HttpRequest, route: Route, body: Any) -> typed.Request:
-    kind, key, part = route.row.name, route.key, route.subresource
+    kind, key, subresource = route.row.name, route.key, route.subresource
     if request.method == "GET":
         return typed.Get(kind, key) if route.name else typed.List(kind, key)
     if request.method == "DELETE":
         return _build_delete_request(kind, key, body)
     if request.method == "PATCH":
-        found = (name for media, name in _PATCH_TYPES.items() if media in request.content_type)
-        return typed.Patch(kind, key, freeze(body), next(found, "merge"), part, request.user_agent)
-    if part == "binding":
+        patch_types = (
+            name for media, name in _PATCH_TYPES.items() if media in request.content_type
+        )
+        return typed.Patch(
+            kind, key, freeze(body), next(patch_types, "merge"), subresource, request.user_agent
+        )
+    if subresource == "binding":
         uid = body.get("metadata", {}).get("uid")
         return typed.Bind(key, body.get("target", {}).get("name", ""), uid)
-    if part == "eviction":
+    if subresource == "eviction":
         return typed.Evict(key)
-    if part == "finalize":
+    if subresource == "finalize":
         return typed.Finalize(key, tuple(body.get("spec", {}).get("finalizers", ())))
-    obj = _decode_or_none(body, route) if part in ("", "status") else None
+    obj = _decode_or_none(body, route) if subresource in ("", "status") else None
     if obj is None:
         changes = freeze({"spec": body.get("spec")})
-        return typed.Patch(kind, key, changes, "merge", part, request.user_agent)
+        return typed.Patch(kind, key, changes, "merge", subresource, request.user_agent)
     if request.method == "POST":
         return typed.Create(obj)
-    return (typed.UpdateStatus if part else typed.Update)(obj, _resource_version_in(body))
+    return (typed.UpdateStatus if subresource else typed.Update)(obj, _resource_version_in(body))
 
 
 def _build_delete_request(kind: str, key: str, options: dict[str, Any]) -> typed.Delete:

@@ -61,7 +61,7 @@ def guaranteed_update(
     return not_found(kind, key)
 
 
-def _dry_run_response(decided: PreparedTxn, found: KeyValue) -> Response:
+def _dry_run_response(decided: PreparedTxn, stored: KeyValue) -> Response:
     """Return the response to a dry run: the would-be object, with the current resourceVersion."""
     response_type = RemovedResponse if decided.verb == "deleted" else Response
-    return response_type(obj=decided.obj, resource_version=found.mod_revision)
+    return response_type(obj=decided.obj, resource_version=stored.mod_revision)

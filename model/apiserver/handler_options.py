@@ -44,4 +44,4 @@ class HandlerOptions:
 
 
 SIMULATED_CLIENT_OPTIONS = HandlerOptions()
-"""The terms for simulated clients."""
+"""The options for requests from simulated controllers and users."""

@@ -1,6 +1,7 @@
-"""HTTP handler of the API server: dispatches a request to its handler and returns the response.
+"""HTTP front end of the API server: dispatches a request to its handler.
 
-Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve_http` is a program, like
+Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve_http` is a program (a
+resumable generator that yields the operations in ``effects``), like
 :func:`~wavetank.model.apiserver.server.handle_basic_request`, and runs the same handlers. Every
 request error becomes a Status with a code and reason, never an exception. Watches are long-running
 and are handled in ``watching``. The code that owns the connection builds discovery documents,
@@ -136,8 +137,8 @@ def is_watch(request: HttpRequest) -> bool:
     """Return whether the request opens a watch. Only collections can be watched."""
     if request.method != "GET" or not bool_query_param(parse_query(request.query), "watch"):
         return False
-    place = parse_api_path(request.path)
-    return place is not None and len(place.within) == 1
+    api_path = parse_api_path(request.path)
+    return api_path is not None and len(api_path.within) == 1
 
 
 VerbHandler = Callable[[RoutedRequest], Subroutine]
@@ -177,7 +178,7 @@ _METHOD_NOT_ALLOWED = failure_response(
 def _dispatch_request(
     request: HttpRequest, now: Moment, release: Release, admission: Admission
 ) -> Subroutine:
-    if is_old_binding := _LEGACY_BINDINGS_PATH_RE.fullmatch(request.path):
+    if is_legacy_binding := _LEGACY_BINDINGS_PATH_RE.fullmatch(request.path):
         if request.method != "POST":
             return _METHOD_NOT_ALLOWED
         request = evolve(request, path=legacy_binding_path(request.path, request.body))
@@ -187,13 +188,13 @@ def _dispatch_request(
         if parent is not None and parent.row.cls is CustomResource:  # the subresource is unknown
             return render_error_response(parent, Response(404, "NotFound"))
         return failure_response(404, "the server could not find the requested resource")
-    verb = _find_verb_handler(request.method, route, release)
+    handler = _find_verb_handler(request.method, route, release)
     media_type = request.content_type.partition(";")[0].strip()
-    if verb is patch_object and media_type == APPLY_PATCH:
-        verb = apply_object
-    if is_old_binding:
-        verb = partial(bind_pod, of_any_uid=True)
-    if verb is None:
+    if handler is patch_object and media_type == APPLY_PATCH:
+        handler = apply_object
+    if is_legacy_binding:
+        handler = partial(bind_pod, of_any_uid=True)
+    if handler is None:
         return _METHOD_NOT_ALLOWED
     if request.method == "PATCH":
         accepted = accepted_patch_types(is_custom=route.row.cls is CustomResource)
@@ -210,7 +211,7 @@ def _dispatch_request(
         route, query, request.body, content_type, now, release, manager, admission, request.user
     )
     rejection: HttpResponse | None = yield from check_conversion(route, request.method, admission)
-    return rejection or (yield from run_with_conversion(verb(call), route, admission))
+    return rejection or (yield from run_with_conversion(handler(call), route, admission))
 
 
 def _find_verb_handler(method: str, route: Route, release: Release) -> VerbHandler | None:
@@ -228,21 +229,25 @@ def _find_verb_handler(method: str, route: Route, release: Release) -> VerbHandl
 
 def find_route(path: str, release: Release) -> Subroutine:
     """Resolve a path to a :class:`Route`, or None. Custom kinds come from the watch cache."""
-    place = parse_api_path(path)
-    if place is None:
+    api_path = parse_api_path(path)
+    if api_path is None:
         return None
-    row: Kind | None = served_kinds(release).get((place.api_version, place.plural))
-    if row is None:
-        row = yield from _custom_kind_for_path(place)
-    route = None if row is None else resolve_route(place, row)
+    kind_info: Kind | None = served_kinds(release).get((api_path.api_version, api_path.plural))
+    if kind_info is None:
+        kind_info = yield from _custom_kind_for_path(api_path)
+    route = None if kind_info is None else resolve_route(api_path, kind_info)
     return None if route is None or route.subresource in release.lacks else route
 
 
-def _custom_kind_for_path(place: ApiPath) -> Subroutine:
+def _custom_kind_for_path(api_path: ApiPath) -> Subroutine:
     """Return the custom :class:`Kind` that a path refers to, from its CRD, or None."""
-    name = f"{place.plural}.{place.group}"
-    found = yield GetFromCache(CustomResourceDefinition.kind, name)
-    if found is None:
+    name = f"{api_path.plural}.{api_path.group}"
+    cached = yield GetFromCache(CustomResourceDefinition.kind, name)
+    if cached is None:
         return None
-    rows = (row for _, row in kinds_from_crd(found.obj) if row.version == place.version)
-    return next(rows, None)
+    kinds = (
+        kind_info
+        for _, kind_info in kinds_from_crd(cached.obj)
+        if kind_info.version == api_path.version
+    )
+    return next(kinds, None)

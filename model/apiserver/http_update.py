@@ -1,8 +1,9 @@
-"""Update logic for HTTP PUT and PATCH, which submit a whole object even for a status update.
+"""Updates by HTTP PUT and PATCH, which submit a whole object even for a status update.
 
 Models ``Store.Update`` with ``UpdatedObject`` (apiserver/pkg/registry/generic/registry) and the
 ``PrepareForUpdate`` of each kind's strategy. A :data:`DesiredObjectFunc` callback computes the new
-object from the stored one, again on every retry. ``updates`` validates the result.
+object from the stored one, again on every retry. :func:`prepare_validated_update` validates the
+result.
 """
 
 from __future__ import annotations
@@ -99,21 +100,21 @@ def handle_http_update(
     return response
 
 
-def _check_preconditions(found: KeyValue, wanted: DesiredObject) -> Response | None:
+def _check_preconditions(found: KeyValue, desired: DesiredObject) -> Response | None:
     """Return an error response if the UID or resourceVersion precondition fails, otherwise None."""
     stored = found.value
     kind, key = stored.kind, key_of(stored)
-    if wanted.uid and wanted.uid != stored.metadata.uid:
-        return conflict(kind, key, f"its uid is {stored.metadata.uid}, not {wanted.uid}")
-    if not wanted.version and kind_by_name(kind).conditional:
+    if desired.uid and desired.uid != stored.metadata.uid:
+        return conflict(kind, key, f"its uid is {stored.metadata.uid}, not {desired.uid}")
+    if not desired.version and kind_by_name(kind).conditional:
         return invalid(kind, key, (MISSING_VERSION_CAUSE,))
-    if wanted.version and wanted.version != found.mod_revision:
+    if desired.version and desired.version != found.mod_revision:
         return conflict(kind, key, OBJECT_MODIFIED_MESSAGE)
     return None
 
 
 def _prepare_update_txn(
-    found: KeyValue, obj: Any, terms: HandlerOptions, subresource: str
+    found: KeyValue, obj: Any, options: HandlerOptions, subresource: str
 ) -> PreparedTxn | Response:
     """Return the transaction that updates the object or its subresource, or a response."""
     stored = found.value
@@ -127,20 +128,21 @@ def _prepare_update_txn(
         if causes:
             return invalid(stored.kind, key_of(stored), tuple(causes))
         return prepare_validated_update(
-            found, with_server_managed_fields(stored, obj, terms), terms
+            found, with_server_managed_fields(stored, obj, options), options
         )
     if subresource == "status":
-        if terms.in_full and stored.kind in ("Pod", "Node"):
-            shown = to_stored_form(
-                prepare_for_storage(decode_object(render_object(stored, 0, "v1", terms.release)))
+        if options.in_full and stored.kind in ("Pod", "Node"):
+            # Clients send back the fields that are derived on read; those must not be stored.
+            rendered = to_stored_form(
+                prepare_for_storage(decode_object(render_object(stored, 0, "v1", options.release)))
             )
             obj = evolve(
-                obj, status=without_derived_fields(obj.status, stored.status, shown.status)
+                obj, status=without_derived_fields(obj.status, stored.status, rendered.status)
             )
-        return prepare_validated_status(found, merge_status_update(stored, obj), terms)
+        return prepare_validated_status(found, merge_status_update(stored, obj), options)
     if subresource in POD_SUBRESOURCE_STRATEGIES:
-        return prepare_subresource_update(found, obj, subresource, terms)
-    return prepare_validated_update(found, _prepare_for_update(stored, obj, terms), terms)
+        return prepare_subresource_update(found, obj, subresource, options)
+    return prepare_validated_update(found, _prepare_for_update(stored, obj, options), options)
 
 
 MISSING_VERSION_CAUSE = Cause(
@@ -148,29 +150,29 @@ MISSING_VERSION_CAUSE = Cause(
 )
 
 
-def _prepare_for_update(stored: Any, obj: Any, terms: HandlerOptions) -> Any:
+def _prepare_for_update(stored: Any, obj: Any, options: HandlerOptions) -> Any:
     obj = with_stored_finalizers(stored, obj)
     if isinstance(stored, CustomResource):  # the API version is not part of the change
         obj = evolve(obj, api_version=stored.api_version)
     if stored.kind == "CertificateSigningRequest":  # a change is ignored, not rejected
         obj = evolve(obj, spec=stored.spec)
-    changed = with_server_managed_fields(stored, obj, terms)
+    changed = with_server_managed_fields(stored, obj, options)
     if isinstance(stored, Service):
         return drop_type_dependent_fields(stored, changed)
-    if isinstance(stored, CustomResourceDefinition) and terms.in_full:
+    if isinstance(stored, CustomResourceDefinition) and options.in_full:
         return with_status_from_spec(changed)
     return changed
 
 
 def _prevalidate_service_update(
-    found: KeyValue, wanted: DesiredObject, terms: HandlerOptions
+    found: KeyValue, desired: DesiredObject, options: HandlerOptions
 ) -> Response | None:
     """Validate a Service update as older releases do, before they check its resourceVersion."""
     result = prepare_validated_update(
-        found, _prepare_for_update(found.value, wanted.obj, terms), terms
+        found, _prepare_for_update(found.value, desired.obj, options), options
     )
     causes = result.causes if isinstance(result, Response) else ()
-    if not wanted.version:
+    if not desired.version:
         causes = (MISSING_VERSION_CAUSE, MISSING_VERSION_CAUSE, *causes)
     return invalid(Service.kind, key_of(found.value), causes) if causes else None
 
@@ -183,61 +185,66 @@ def merge_status_update(stored: Any, obj: Any) -> Any:
     """
     if isinstance(stored, CustomResource):
         managers = obj.metadata.rest.get("managedFields")
-        about = stored.metadata.rest.discard("managedFields")
-        about = about.set("managedFields", managers) if managers else about
+        metadata = stored.metadata.rest.discard("managedFields")
+        metadata = metadata.set("managedFields", managers) if managers else metadata
         rest = stored.rest.discard("status")  # an empty status differs from an absent one
         rest = rest.set("status", obj.rest["status"]) if "status" in obj.rest else rest
         return evolve(
             stored,
             status=obj.status,
             rest=rest,
-            metadata=evolve(stored.metadata, rest=about),
+            metadata=evolve(stored.metadata, rest=metadata),
         )
     changed = with_server_managed_metadata(
         stored, evolve(stored, status=obj.status, metadata=obj.metadata)
     )
     old = stored.metadata
     if stored.kind == "Pod":
-        about = evolve(
+        metadata = evolve(
             changed.metadata,
             owner_references=old.owner_references,
             deletion_timestamp=old.deletion_timestamp,
         )
-        return evolve(changed, metadata=about)
+        return evolve(changed, metadata=metadata)
     if stored.kind == "Deployment":
         return evolve(changed, metadata=evolve(changed.metadata, labels=old.labels))
     return changed
 
 
-def _update_service(found: KeyValue, wanted: DesiredObject, terms: HandlerOptions) -> Subroutine:
+def _update_service(found: KeyValue, desired: DesiredObject, options: HandlerOptions) -> Subroutine:
     """Update a Service: allocate before validation, and release before the write.
 
     An attempt whose transaction fails therefore leaks its allocations (``beginUpdate``).
     """
-    stored = given = found.value
+    stored = allocated = found.value
 
     def of(obj: Service) -> Subroutine:
-        nonlocal given
+        nonlocal allocated
         obj = patch_allocated_values(
-            stored, with_server_managed_metadata(stored, obj), terms.release
+            stored, with_server_managed_metadata(stored, obj), options.release
         )
-        is_early = terms.release.looks_at_services_first
+        validates_first = options.release.looks_at_services_first
         rejection = (
-            _prevalidate_service_update(found, evolve(wanted, obj=obj), terms) if is_early else None
+            _prevalidate_service_update(found, evolve(desired, obj=obj), options)
+            if validates_first
+            else None
         )
         result = (
             rejection
-            or _check_preconditions(found, wanted)
-            or (yield from allocate_ips_and_ports(obj, stored, terms))
+            or _check_preconditions(found, desired)
+            or (yield from allocate_ips_and_ports(obj, stored, options))
         )
         if isinstance(result, Response):
             return result
-        given = result
-        return prepare_validated_update(found, _prepare_for_update(stored, given, terms), terms)
+        allocated = result
+        return prepare_validated_update(
+            found, _prepare_for_update(stored, allocated, options), options
+        )
 
-    decided = yield from admit_update(found, wanted.obj, of, terms)
+    decided = yield from admit_update(found, desired.obj, of, options)
+    # Release what the new Service no longer uses or, without a write, what this attempt allocated.
     if isinstance(decided, PreparedTxn):
-        yield from release_ips_and_ports(stored, terms, decided.obj)
+        yield from release_ips_and_ports(stored, options, decided.obj)
     else:
-        yield from release_ips_and_ports(given, terms, stored)
+        yield from release_ips_and_ports(allocated, options, stored)
     return decided

@@ -19,7 +19,7 @@ from wavetank.model.api.service_validation import (
 )
 from wavetank.model.evolve import evolve
 
-FAMILIES_AT, POLICY, IPS = "ipFamilies", "ipFamilyPolicy", "clusterIPs"
+IP_FAMILIES_FIELD, POLICY, IPS = "ipFamilies", "ipFamilyPolicy", "clusterIPs"
 _SINGLE_STACK = "SingleStack"
 
 
@@ -37,7 +37,7 @@ def init_ip_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple
     causes += validate_schema_enum(policy, "core/v1/ServiceSpec", POLICY, f"spec.{POLICY}")
     if causes:
         return tuple(causes)
-    for key in (IPS, FAMILIES_AT):
+    for key in (IPS, IP_FAMILIES_FIELD):
         requested, before = spec.rest.get(key, ()), was.rest.get(key, ())
         if policy != _SINGLE_STACK:
             if 0 < len(requested) < len(before):
@@ -54,13 +54,13 @@ def init_ip_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple
             message = f"must be RequireDualStack or PreferDualStack when {key} has two entries"
             causes.append(Cause(f"spec.{POLICY}", INVALID, message))
     named = (
-        *spec.rest.get(FAMILIES_AT, ()),
+        *spec.rest.get(IP_FAMILIES_FIELD, ()),
         *map(ip_family_of, cluster_ips_of(spec)),
         *IP_FAMILIES,
     )
     families = tuple(dict.fromkeys(named))[: 1 if policy == _SINGLE_STACK else None]
     return tuple(causes) or with_untyped_field(
-        with_untyped_field(spec, POLICY, policy), FAMILIES_AT, families
+        with_untyped_field(spec, POLICY, policy), IP_FAMILIES_FIELD, families
     )
 
 
@@ -70,12 +70,12 @@ def default_service_on_read(service: Service) -> Service:
     Services that simulated clients create are stored without them, headless ones too.
     """
     spec = service.spec
-    if not spec.cluster_ip or all(key in spec.rest for key in (FAMILIES_AT, POLICY, IPS)):
+    if not spec.cluster_ip or all(key in spec.rest for key in (IP_FAMILIES_FIELD, POLICY, IPS)):
         return service
-    settled = init_ip_families(
+    defaulted = init_ip_families(
         with_untyped_field(spec, IPS, tuple(cluster_ips_of(spec))), ServiceSpec()
     )
-    return service if isinstance(settled, tuple) else evolve(service, spec=settled)
+    return service if isinstance(defaulted, tuple) else evolve(service, spec=defaulted)
 
 
 def with_untyped_field(spec: ServiceSpec, key: str, value: Any) -> ServiceSpec:

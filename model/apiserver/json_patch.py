@@ -70,21 +70,21 @@ def _decode_operation(operation: Json) -> dict[str, Json]:
 
 
 def _apply_operations(document: dict[str, Json], operations: list[dict[str, Json]]) -> None:
-    copies = 0
+    copied_bytes = 0
     for operation in operations:
-        name, whole = operation["op"], operation.get("value")
-        if name == "replace" and not operation["path"] and isinstance(whole, dict):
+        name, value = operation["op"], operation.get("value")
+        if name == "replace" and not operation["path"] and isinstance(value, dict):
             document.clear()
-            document.update(deep_copy_json(whole))
+            document.update(deep_copy_json(value))
             continue
-        act = _OPERATION_HANDLERS.get(name)
-        if act is None:
+        handler = _OPERATION_HANDLERS.get(name)
+        if handler is None:
             raise inapplicable_patch_error(f"unknown patch operation {describe_json_value(name)}")
-        added = act(document, operation)
-        copies += added or 0
-        if copies > MAX_COPIED_BYTES:
+        added = handler(document, operation)
+        copied_bytes += added or 0
+        if copied_bytes > MAX_COPIED_BYTES:
             raise inapplicable_patch_error(
-                f"copy operations add {copies} bytes; the limit is {MAX_COPIED_BYTES} bytes"
+                f"copy operations add {copied_bytes} bytes; the limit is {MAX_COPIED_BYTES} bytes"
             )
 
 
@@ -99,15 +99,15 @@ def deep_copy_json(value: Json) -> Json:
 
 def check_depth(value: Json) -> None:
     """Raise ``Unpatchable`` if the value is nested more deeply than ``MAX_NESTING_DEPTH``."""
-    inside = [value]
+    level = [value]
     for _ in range(MAX_NESTING_DEPTH + 1):
-        inside = [
+        level = [
             item
-            for each in inside
+            for each in level
             if isinstance(each, dict | list)
             for item in (each.values() if isinstance(each, dict) else each)
         ]
-    if inside:
+    if level:
         raise malformed_patch_error(
             f"the value is nested more than {MAX_NESTING_DEPTH} levels deep"
         )
@@ -147,10 +147,10 @@ def _apply_copy(document: JsonContainer, operation: Mapping[str, Json]) -> int:
 
 
 def _apply_test(document: JsonContainer, operation: Mapping[str, Json]) -> None:
-    found = _get_child(*_resolve_pointer(document, operation, "path"))
-    if not same_json(found, operation.get("value")):
+    actual = _get_child(*_resolve_pointer(document, operation, "path"))
+    if not same_json(actual, operation.get("value")):
         raise inapplicable_patch_error(
-            f"testing value {operation['path']} failed: found {describe_json_value(found)}"
+            f"testing value {operation['path']} failed: found {describe_json_value(actual)}"
         )
 
 
@@ -168,20 +168,23 @@ _OPERATION_HANDLERS: Mapping[str, Callable[[JsonContainer, Mapping[str, Json]], 
 
 
 def _resolve_pointer(
-    document: JsonContainer, operation: Mapping[str, Json], which: str
+    document: JsonContainer, operation: Mapping[str, Json], field: str
 ) -> tuple[JsonContainer, str]:
-    """Resolve the JSON pointer (RFC 6901) in ``operation[which]``; its last key need not exist."""
-    pointer = operation[which]
+    """Resolve the JSON pointer (RFC 6901) in ``operation[field]`` to (container, key).
+
+    The last key need not exist.
+    """
+    pointer = operation[field]
     _, *keys = (part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/"))
     if not keys:
         raise inapplicable_patch_error(
             f"expected a pointer like /metadata/labels, found {describe_json_value(pointer)}"
         )
     for key in keys[:-1]:
-        inside = _get_child(document, key)
-        if not isinstance(inside, dict | list):
+        child = _get_child(document, key)
+        if not isinstance(child, dict | list):
             raise inapplicable_patch_error(f"doc is missing path: {pointer}")
-        document = inside
+        document = child
     return document, keys[-1]
 
 

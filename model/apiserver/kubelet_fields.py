@@ -48,13 +48,15 @@ def add_derived_fields(data: dict[str, Any]) -> None:
 
 
 def without_derived_fields(status: Any, kept: Any, shown: Any) -> Any:
-    """Return the ``status`` that a client has written, less the derived parts that it sent back.
+    """Return the ``status`` that a client has written, less the derived parts it sent back.
 
-    ``kept`` is the stored status of the pod or node, and ``shown`` the one that clients read.
-    Stored, those parts would be the client's own changes, and would no longer follow the kubelet.
+    ``kept`` is the stored status of the pod or node, and ``shown`` the one that clients read. If
+    the derived parts were stored, they would count as the client's own changes and would no longer
+    follow the kubelet.
     """
     if shown == kept:
         return status
+    # Only a pod's status has a start time; otherwise this is a node's.
     if hasattr(status, "start_time"):
         is_managed = status.start_time is not None and status.container_statuses
     else:
@@ -72,13 +74,15 @@ def without_derived_fields(status: Any, kept: Any, shown: Any) -> Any:
         for each in kept.conditions
         if each.type in sent
     ]
-    known = {each.type for each in conditions}
-    conditions += (e for e in sent.values() if e.type not in known and e not in shown.conditions)
+    stored_types = {each.type for each in conditions}
+    conditions += (
+        e for e in sent.values() if e.type not in stored_types and e not in shown.conditions
+    )
     return evolve(status, conditions=tuple(conditions), **unchanged)
 
 
 def _add_lease_times(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
-    """Date a node's Lease that was never renewed from its creation.
+    """Set the ``renewTime`` of a node's Lease that was never renewed to its creation time.
 
     The real node lifecycle controller ignores every renewal of a Lease that it first saw without
     ``renewTime``.
@@ -94,37 +98,47 @@ def _add_lease_times(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
 
 
 def _status_list(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:
-    found: Iterable[dict[str, Any]] = status.get(key) or ()
-    return found
+    items: Iterable[dict[str, Any]] = status.get(key) or ()
+    return items
 
 
 def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
-    inits, mains = _status_list(status, "initContainerStatuses"), status["containerStatuses"]
-    for each in (*inits, *mains):
+    """Add each container's ``started`` and the kubelet's standard pod conditions, in place."""
+    init_statuses, app_statuses = (
+        _status_list(status, "initContainerStatuses"),
+        status["containerStatuses"],
+    )
+    for each in (*init_statuses, *app_statuses):
         each.setdefault("started", "running" in each.get("state", {}))
-    since, phase = status["startTime"], status.get("phase")
+    start_time, phase = status["startTime"], status.get("phase")
     reported = {each.get("type"): each for each in _status_list(status, "conditions")}
-    ready = _build_condition("Ready", False, since) | reported.get("Ready", {})
+    ready = _build_condition("Ready", False, start_time) | reported.get("Ready", {})
     sidecars = {
         each["name"] for each in _status_list(spec, "initContainers") if "restartPolicy" in each
     }
-    served = (*(each for each in inits if each["name"] in sidecars), *mains)
+    long_running = (*(each for each in init_statuses if each["name"] in sidecars), *app_statuses)
     unready_reason = _false_condition_details(
-        _NOT_READY, "unready", [each for each in served if not each["ready"]]
+        _NOT_READY, "unready", [each for each in long_running if not each["ready"]]
     )
     incomplete = [
-        each for each in inits if not each["started" if each["name"] in sidecars else "ready"]
+        each
+        for each in init_statuses
+        if not each["started" if each["name"] in sidecars else "ready"]
     ]
-    has_run = any(each.get("lastState") or "waiting" not in each.get("state", {}) for each in mains)
+    has_run = any(
+        each.get("lastState") or "waiting" not in each.get("state", {}) for each in app_statuses
+    )
     uninitialized_reason = (
         {}
         if has_run
         else _false_condition_details("ContainersNotInitialized", "incomplete", incomplete)
     )
     initialized = (
-        _build_condition("Initialized", not uninitialized_reason, since) | uninitialized_reason
+        _build_condition("Initialized", not uninitialized_reason, start_time) | uninitialized_reason
     )
-    terminations = (each.get("state", {}).get("terminated", {}) for each in (*inits, *mains))
+    terminations = (
+        each.get("state", {}).get("terminated", {}) for each in (*init_statuses, *app_statuses)
+    )
     has_failed = phase == "Failed" and any(
         e.get("exitCode") and e.get("finishedAt") for e in terminations
     )
@@ -133,35 +147,42 @@ def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> 
         initialized |= unready_reason
     elif has_failed or ready.get("reason") == "PodFailed":
         unready_reason = {"reason": "PodFailed"}
-    if ready.get("reason") in (_NOT_READY, _GATED):  # a client wrote back a derived reason
+    if ready.get("reason") in (
+        _NOT_READY,
+        _GATES_NOT_READY,
+    ):  # a client wrote back a derived reason
         ready = {key: value for key, value in ready.items() if key not in ("reason", "message")}
     if ready["status"] == "False":
-        ready = (unready_reason or ({"reason": _GATED} if "readinessGates" in spec else {})) | ready
+        ready = (
+            unready_reason or ({"reason": _GATES_NOT_READY} if "readinessGates" in spec else {})
+        ) | ready
     derived = [
         _build_condition(
-            "PodReadyToStartContainers", "podIP" in status and phase not in TERMINAL_PHASES, since
+            "PodReadyToStartContainers",
+            "podIP" in status and phase not in TERMINAL_PHASES,
+            start_time,
         ),
         initialized,
         ready,
         _build_condition(
-            "ContainersReady", not unready_reason, ready["lastTransitionTime"] or since
+            "ContainersReady", not unready_reason, ready["lastTransitionTime"] or start_time
         )
         | unready_reason,
-        reported.get("PodScheduled", _build_condition("PodScheduled", True, since)),
+        reported.get("PodScheduled", _build_condition("PodScheduled", True, start_time)),
     ]
-    names = {each["type"] for each in derived}
+    derived_types = {each["type"] for each in derived}
     status["conditions"] = [
         *derived,
-        *(each for name, each in reported.items() if name not in names),
+        *(each for name, each in reported.items() if name not in derived_types),
     ]
 
 
-_NOT_READY, _GATED = "ContainersNotReady", "ReadinessGatesNotReady"
+_NOT_READY, _GATES_NOT_READY = "ContainersNotReady", "ReadinessGatesNotReady"
 
 
-def _false_condition_details(reason: str, word: str, containers: list[Any]) -> dict[str, str]:
+def _false_condition_details(reason: str, state: str, containers: list[Any]) -> dict[str, str]:
     """Return the reason and message of a condition that these containers make false; {} if none."""
-    message = f"containers with {word} status: [{' '.join(each['name'] for each in containers)}]"
+    message = f"containers with {state} status: [{' '.join(each['name'] for each in containers)}]"
     return {"reason": reason, "message": message} if containers else {}
 
 

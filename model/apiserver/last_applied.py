@@ -30,9 +30,9 @@ def unchanged_last_applied_fields(live: dict[str, Any], schema: KindSchema) -> F
     configuration = parse_json_object(_get_last_applied(live))
     if configuration is None or configuration.get("apiVersion") != live.get("apiVersion"):
         return NO_FIELDS
-    shape = merge_type_of(schema)
-    since = diff_fields(configuration, live, shape)
-    return to_field_set(configuration, shape) - since.written - since.removed
+    merge_type = merge_type_of(schema)
+    changes = diff_fields(configuration, live, merge_type)
+    return to_field_set(configuration, merge_type) - changes.written - changes.removed
 
 
 def with_last_applied(obj: dict[str, Any], applied: dict[str, Any]) -> dict[str, Any]:

@@ -53,14 +53,14 @@ class ListResult:
 
 def fetch_list(route: Route, options: ListOptions) -> Subroutine:
     """List the requested objects; return a :class:`ListResult` or an error response."""
-    row, kind = route.row, route.row.name
+    kind_info, kind = route.row, route.row.name
     prefix = store_prefix(kind) + (f"{route.namespace}/" if route.namespace else "")
-    wanted = options.version or 0
-    if options.selecting.name and (route.namespace or not row.namespaced):
+    revision = options.version or 0
+    if options.selecting.name and (route.namespace or not kind_info.namespaced):
         options = evolve(options, limit=0)  # a single-key read is not paginated
     if can_list_from_cache(options):
         cache: WatchCache = yield GetWatchCache()
-        error = check_version_not_too_large(wanted, cache.revision)
+        error = check_version_not_too_large(revision, cache.revision)
         if error is not None:
             return error
         objects = cache.objects.get(kind, NO_OBJECTS)
@@ -71,14 +71,14 @@ def fetch_list(route: Route, options: ListOptions) -> Subroutine:
         in_range = (each for each in items if each.key.startswith(prefix))
         return _paginate(in_range, cache.revision, options)
     first, last = prefix_range(prefix)
-    reply: RangeReply | Refused = yield Range(first, last, revision=wanted)
+    reply: RangeReply | Refused = yield Range(first, last, revision=revision)
     if isinstance(reply, Refused):
         newest: RangeReply = yield Range(first)
-        if wanted > newest.revision:
-            message = VERSION_TOO_LARGE_MESSAGE.format(wanted=wanted, now=newest.revision)
+        if revision > newest.revision:
+            message = VERSION_TOO_LARGE_MESSAGE.format(wanted=revision, now=newest.revision)
             return failure_response(504, message, causes=(_VERSION_TOO_LARGE_CAUSE,))
         return _expired_response(options.start)
-    return _paginate(reply.kvs, wanted or reply.revision, options)
+    return _paginate(reply.kvs, revision or reply.revision, options)
 
 
 def _expired_response(start: str) -> HttpResponse:
@@ -129,14 +129,16 @@ def handle_typed_list(request: List) -> Handler:
     """Handle a typed list request from a simulated client."""
     if request.exact and not request.resource_version:
         return Response(422, "Invalid", f"{request.kind}: {EXACT} needs a resourceVersion above 0")
-    row = kind_by_name(request.kind)
-    route = Route(row, row.api_version, request.key.rstrip("/"))
+    kind_info = kind_by_name(request.kind)
+    route = Route(kind_info, kind_info.api_version, request.key.rstrip("/"))
     match = EXACT if request.exact else NOT_OLDER
-    found = yield from fetch_list(route, ListOptions(version=request.resource_version, match=match))
-    if isinstance(found, HttpResponse):
-        reason = "Expired" if found.code == 410 else "Timeout"
-        return Response(found.code, reason, f"{request.kind}: no such resourceVersion")
-    return Response(obj=found.found, resource_version=found.revision)
+    result = yield from fetch_list(
+        route, ListOptions(version=request.resource_version, match=match)
+    )
+    if isinstance(result, HttpResponse):
+        reason = "Expired" if result.code == 410 else "Timeout"
+        return Response(result.code, reason, f"{request.kind}: no such resourceVersion")
+    return Response(obj=result.found, resource_version=result.revision)
 
 
 def render_list(route: Route, found: ListResult, release: Release) -> dict[str, Any]:

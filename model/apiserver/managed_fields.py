@@ -132,10 +132,10 @@ def update_managed_fields(
     """Return field ownership after ``owner`` has updated ``live`` to ``new``."""
     comparison = diff_for_subresource(live, new, schema, owner.subresource if resets else None)
     result = remove_ownership(managed, comparison.written | comparison.removed)
-    taken = comparison.written - UNOWNED_FIELDS
-    if taken:
-        before = result[owner].fields if owner in result else frozenset()
-        result[owner] = VersionedFieldSet(before | taken, owner.api_version, now)
+    acquired = comparison.written - UNOWNED_FIELDS
+    if acquired:
+        already_owned = result[owner].fields if owner in result else frozenset()
+        result[owner] = VersionedFieldSet(already_owned | acquired, owner.api_version, now)
     return result
 
 
@@ -146,12 +146,12 @@ def diff_for_subresource(
 
     If ``subresource`` is None, all fields count.
     """
-    found = diff_fields(
+    diff = diff_fields(
         with_always_serialized_fields(live or {}, schema),
         with_always_serialized_fields(new, schema),
         merge_type_of(schema),
     )
-    sets = (found.written, found.removed)
+    sets = (diff.written, diff.removed)
     return FieldDiff(*(without_reset_fields(each, subresource, schema) for each in sets))
 
 
@@ -176,18 +176,18 @@ def cap_update_managers(managed: ManagedFields) -> ManagedFields:
     """Merge the oldest Update entries of each API version while there are too many."""
     updates = [owner for owner in managed if owner.operation == UPDATE]
     updates.sort(key=lambda owner: (managed[owner].time, owner.manager, owner))
-    result, first = dict(managed), dict[str, ManagerId]()
+    result, oldest_by_version = dict(managed), dict[str, ManagerId]()
     excess = len(updates) - MAX_UPDATE_MANAGERS
     for owner in updates:
         if excess <= 0:
             break
         version = owner.api_version
-        if version not in first:
-            first[version] = owner
+        if version not in oldest_by_version:
+            oldest_by_version[version] = owner
             continue
         bucket = ManagerId(UPDATE, ANCIENT_CHANGES_MANAGER, version, "")
         if bucket not in result:
-            result[bucket] = result.pop(first[version])
+            result[bucket] = result.pop(oldest_by_version[version])
         result[bucket] = evolve(result[owner], fields=result[owner].fields | result[bucket].fields)
         del result[owner]
         excess -= 1
@@ -250,7 +250,7 @@ _NEVER_OMITTED_FIELDS: Mapping[str, tuple[str, ...]] = {
 
 
 @cache
-def _always_serialized_fields(struct: str) -> tuple[tuple[str, str, Any], ...]:
+def _zero_value_fields(struct: str) -> tuple[tuple[str, str, Any], ...]:
     """Return (name, struct or "", empty value) for each field that a struct always serializes."""
     fields: list[tuple[str, str, Any]] = []
     for name, field in openapi.struct_fields(struct).items():
@@ -270,9 +270,9 @@ def _always_serialized_fields(struct: str) -> tuple[tuple[str, str, Any], ...]:
 
 def _fill_zero_values(obj: Any, struct: str) -> dict[str, Any]:
     out = dict(obj) if isinstance(obj, dict) else {}
-    for name, inside, empty in _always_serialized_fields(struct):
-        if inside:
-            out[name] = _fill_zero_values(out.get(name), inside)
+    for name, nested_struct, empty in _zero_value_fields(struct):
+        if nested_struct:
+            out[name] = _fill_zero_values(out.get(name), nested_struct)
         elif name not in out:
             out[name] = empty
     return out

@@ -49,9 +49,9 @@ def prepare_namespace_deletion(
 ) -> PreparedTxn | Response:
     """Return the transaction that marks or removes the namespace, or a response."""
     namespace: Namespace = found.value
-    why = delete_precondition_error(found, request)
-    if why is not None:
-        return conflict(Namespace.kind, request.key, why)
+    error = delete_precondition_error(found, request)
+    if error is not None:
+        return conflict(Namespace.kind, request.key, error)
     metadata = namespace.metadata
     if metadata.deletion_timestamp is None:
         finalizers = finalizers_after_delete(namespace, request)

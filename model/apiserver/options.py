@@ -119,6 +119,7 @@ class ListOptions:
 
 def parse_query_selectors(query: Mapping[str, str], route: Route) -> SelectionPredicate:
     """Parse the selectors in the query of a list or watch. Raises :class:`Unreadable`."""
+    # Parsed only to reject malformed values.
     for key in ("limit", "timeoutSeconds"):
         int_query_param(query, key)
     try:
@@ -136,7 +137,7 @@ def _raise_if_invalid(kind: str, checks: Mapping[Cause, object]) -> None:
         raise Refused(kind, *(cause for cause, applies in checks.items() if applies))
 
 
-_MATCH, _INITIAL = "resourceVersionMatch", "sendInitialEvents"
+_MATCH, _SEND_INITIAL = "resourceVersionMatch", "sendInitialEvents"
 _MATCH_WITH_CONTINUE_CAUSE = Cause(_MATCH, FORBIDDEN, "may not be set together with continue")
 
 
@@ -145,11 +146,12 @@ def parse_list_options(query: Mapping[str, str], route: Route) -> ListOptions:
 
     Raises :class:`Unreadable` or :class:`Refused`.
     """
-    selecting = parse_query_selectors(query, route)
+    predicate = parse_query_selectors(query, route)
     limit = max(int_query_param(query, "limit") or 0, 0)
     version_text, match, token = (
         query.get(key, "") for key in ("resourceVersion", _MATCH, "continue")
     )
+    # Each error, with the condition under which it applies.
     checks = {
         _MATCH_WITH_CONTINUE_CAUSE: match and token,
         Cause(_MATCH, FORBIDDEN, "may not be set without resourceVersion"): match
@@ -161,7 +163,7 @@ def parse_list_options(query: Mapping[str, str], route: Route) -> ListOptions:
             version_text,
         )
         == (EXACT, "0"),
-        Cause(_INITIAL, FORBIDDEN, "may only be set for a watch"): _INITIAL in query,
+        Cause(_SEND_INITIAL, FORBIDDEN, "may only be set for a watch"): _SEND_INITIAL in query,
     }
     _raise_if_invalid("ListOptions", checks)
     version = parse_resource_version(version_text, "resourceVersion") if version_text else None
@@ -169,10 +171,10 @@ def parse_list_options(query: Mapping[str, str], route: Route) -> ListOptions:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
         revision, start = _decode_continue_token(token)
-        return ListOptions(selecting, limit, start, revision, EXACT)
+        return ListOptions(predicate, limit, start, revision, EXACT)
     if version == 0:
         limit = 0
-    return ListOptions(selecting, limit, "", version, match or (EXACT if limit else NOT_OLDER))
+    return ListOptions(predicate, limit, "", version, match or (EXACT if limit else NOT_OLDER))
 
 
 def parse_send_initial_events(query: Mapping[str, str]) -> bool | None:
@@ -180,17 +182,18 @@ def parse_send_initial_events(query: Mapping[str, str]) -> bool | None:
 
     Raises :class:`Refused`.
     """
-    match, is_set = query.get(_MATCH, ""), _INITIAL in query
+    match, is_set = query.get(_MATCH, ""), _SEND_INITIAL in query
+    # Each error, with the condition under which it applies.
     checks = {
-        Cause(_MATCH, FORBIDDEN, f"may not be set for a watch without {_INITIAL}"): match
+        Cause(_MATCH, FORBIDDEN, f"may not be set for a watch without {_SEND_INITIAL}"): match
         and not is_set,
-        Cause(_MATCH, FORBIDDEN, f"must be {NOT_OLDER} when {_INITIAL} is set"): is_set
+        Cause(_MATCH, FORBIDDEN, f"must be {NOT_OLDER} when {_SEND_INITIAL} is set"): is_set
         and match != NOT_OLDER,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {NOT_OLDER}"): match not in ("", NOT_OLDER),
         _MATCH_WITH_CONTINUE_CAUSE: match and query.get("continue"),
     }
     _raise_if_invalid("ListOptions", checks)
-    return bool_query_param(query, _INITIAL) if is_set else None
+    return bool_query_param(query, _SEND_INITIAL) if is_set else None
 
 
 def encode_continue_token(revision: int, start: str) -> str:
@@ -290,11 +293,12 @@ def parse_delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
         _typed_field_value(preconditions, "uid", str),
         _typed_field_value(preconditions, "resourceVersion", str),
     )
-    at, known = "propagationPolicy", ", ".join(_PROPAGATION_POLICIES)
+    field, known = "propagationPolicy", ", ".join(_PROPAGATION_POLICIES)
+    # Each error, with the condition under which it applies.
     checks = {
-        Cause(at, INVALID, "may not be set together with orphanDependents"): None
+        Cause(field, INVALID, "may not be set together with orphanDependents"): None
         not in (orphan, policy),
-        Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy
+        Cause(field, NOT_SUPPORTED, f"expected one of {known}"): policy
         not in (None, *_PROPAGATION_POLICIES),
         _INVALID_DRY_RUN_CAUSE: any(each != "All" for each in dry_run),
     }

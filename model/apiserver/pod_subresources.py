@@ -2,7 +2,7 @@
 
 Models ``EphemeralContainersREST`` and ``ResizeREST`` (pkg/registry/core/pod/storage/storage.go).
 Only the subresource's fields and ``managedFields`` are taken from the request. The validation rules
-are defined with the Pod type (``ephemeral_containers``, ``pod_resize``).
+are in ``api/ephemeral_containers.py`` and ``api/pod_resize.py``.
 """
 
 from __future__ import annotations

@@ -38,8 +38,8 @@ class SelectionPredicate:
     @property
     def name(self) -> str:
         """Return the name that a ``metadata.name`` field selector requires, or "" if none does."""
-        wanted = (value for path, value, equal in self.fields if equal and path == _NAME_FIELD)
-        return next(wanted, "")
+        names = (value for path, value, equal in self.fields if equal and path == _NAME_FIELD)
+        return next(names, "")
 
     def takes(self, obj: KubeObject) -> bool:
         """Return whether the object matches the selectors."""
@@ -74,11 +74,11 @@ def parse_label_selector(text: str) -> tuple[Requirement, ...]:
 
 
 def _parse_requirement(text: str) -> Requirement:
-    found = _SET_REQUIREMENT_RE.match(text)
-    if found is not None:
-        values = tuple(sorted({value.strip() for value in found["values"].split(",")}))
-        operator = "In" if found["operator"] == "in" else "NotIn"
-        return _validate_requirement(Requirement(found["key"], operator, values), text)
+    match = _SET_REQUIREMENT_RE.match(text)
+    if match is not None:
+        values = tuple(sorted({value.strip() for value in match["values"].split(",")}))
+        operator = "In" if match["operator"] == "in" else "NotIn"
+        return _validate_requirement(Requirement(match["key"], operator, values), text)
     relation = _OPERATOR_RE.search(text)
     if relation is not None:
         key, value = text[: relation.start()].strip(), text[relation.end() :].strip()
@@ -91,14 +91,14 @@ def _parse_requirement(text: str) -> Requirement:
 
 
 def _validate_requirement(requirement: Requirement, text: str) -> Requirement:
-    why = qualified_name_error(requirement.key)
+    error = qualified_name_error(requirement.key)
     for value in requirement.values:
-        if why is None and requirement.operator in ("Gt", "Lt"):
-            why = None if re.fullmatch("[0-9]+", value) else "for 'Gt', 'Lt' a number is expected"
-        elif why is None:
-            why = label_value_error(value)
-    if why is not None:
-        raise BadSelector(f"unable to parse requirement {text!r}: {why}")
+        if error is None and requirement.operator in ("Gt", "Lt"):
+            error = None if re.fullmatch("[0-9]+", value) else "for 'Gt', 'Lt' a number is expected"
+        elif error is None:
+            error = label_value_error(value)
+    if error is not None:
+        raise BadSelector(f"unable to parse requirement {text!r}: {error}")
     return requirement
 
 
@@ -145,9 +145,13 @@ _FIELD_ZERO_VALUES = {"status.successful": "0", "status.replicas": "0"}
 
 def _selectable_field_paths(route: Route) -> dict[str, str]:
     """Return the paths of the selectable fields, by the names that this route's selectors use."""
-    row = route.row
-    specific = _SELECTABLE_FIELDS.get(row.kind, ()) if row.schema is None else row.schema.selectable
-    common = (_NAME_FIELD,) if row.name in ("Node", "Namespace") else _COMMON_FIELDS
+    kind_info = route.row
+    specific = (
+        _SELECTABLE_FIELDS.get(kind_info.kind, ())
+        if kind_info.schema is None
+        else kind_info.schema.selectable
+    )
+    common = (_NAME_FIELD,) if kind_info.name in ("Node", "Namespace") else _COMMON_FIELDS
     fields = {path: path for path in (*common, *specific)}
     if route.group == "events.k8s.io":
         del fields["source"]
@@ -155,7 +159,7 @@ def _selectable_field_paths(route: Route) -> dict[str, str]:
             path.replace("involvedObject", "regarding").replace("Component", "Controller"): path
             for path in fields
         }
-    return fields | {"spec.host": "spec.nodeName"} if row.name == "Pod" else fields
+    return fields | {"spec.host": "spec.nodeName"} if kind_info.name == "Pod" else fields
 
 
 _FIELD_TERM_RE = re.compile(r"([^=!]*)(!=|==|=)((?:[^\\=]|\\[\\,=])*)")

@@ -121,12 +121,12 @@ def allocate_from_range(
     """
     objects_only = _uses_only_ip_address_objects(holder)
     while True:
-        found = (
+        stored = (
             None if objects_only else (yield from etcd_get(store_key(RangeAllocation.kind, range_)))
         )
-        before = RangeAllocation(ObjectMeta(range_, "")) if found is None else found.value
-        for number in _allocation_candidates(before) if wanted is None else (wanted,):
-            if number not in before.given and not (
+        current = RangeAllocation(ObjectMeta(range_, "")) if stored is None else stored.value
+        for number in _allocation_candidates(current) if wanted is None else (wanted,):
+            if number not in current.given and not (
                 holder and (yield from etcd_get(holder.key(number)))
             ):
                 break
@@ -137,29 +137,29 @@ def allocate_from_range(
             writes = (
                 Put(holder.key(number), _build_ip_address(number, holder, (yield GenerateUid()))),
             )
-        last = number if wanted is None else before.last
-        after = evolve(before, given=tuple(sorted((*before.given, number))), last=last)
+        last = number if wanted is None else current.last
+        updated = evolve(current, given=tuple(sorted((*current.given, number))), last=last)
         if (
             yield from (
                 _create_all_if_absent(writes)
                 if objects_only
-                else _try_save_allocation(range_, found, after, writes)
+                else _try_save_allocation(range_, stored, updated, writes)
             )
         ):
             return number
 
 
-def _allocation_candidates(before: RangeAllocation) -> Iterator[int]:
+def _allocation_candidates(allocation: RangeAllocation) -> Iterator[int]:
     """Return the candidates: the upper band, cyclically after ``last``, then the lower band."""
-    numbers, upper = _ALLOCATION_BANDS[before.metadata.name]
-    start = max(before.last + 1, upper)
-    return chain(range(start, numbers.stop), range(upper, start), numbers)
+    numbers, upper_start = _ALLOCATION_BANDS[allocation.metadata.name]
+    start = max(allocation.last + 1, upper_start)
+    return chain(range(start, numbers.stop), range(upper_start, start), numbers)
 
 
 def is_allocated(range_: str, number: int) -> Subroutine:
     """Return whether the number is allocated."""
-    found = yield from etcd_get(store_key(RangeAllocation.kind, range_))
-    return found is not None and number in found.value.given
+    stored = yield from etcd_get(store_key(RangeAllocation.kind, range_))
+    return stored is not None and number in stored.value.given
 
 
 def _build_ip_address(number: int, holder: IpAddressParent, uid: Any) -> IPAddress:
@@ -185,13 +185,13 @@ def release_to_range(range_: str, number: int, holder: IpAddressParent | None = 
         yield Txn((), deletes)
         return None
     while True:
-        found = yield from etcd_get(store_key(RangeAllocation.kind, range_))
-        if found is None or number not in found.value.given:
+        stored = yield from etcd_get(store_key(RangeAllocation.kind, range_))
+        if stored is None or number not in stored.value.given:
             return None
-        remaining = tuple(each for each in found.value.given if each != number)
+        remaining = tuple(each for each in stored.value.given if each != number)
         if (
             yield from _try_save_allocation(
-                range_, found, evolve(found.value, given=remaining), deletes
+                range_, stored, evolve(stored.value, given=remaining), deletes
             )
         ):
             return None

@@ -57,10 +57,10 @@ class AuthorizationDecision(NamedTuple):
 def rule_allows(rule: UntypedFields, access: AccessAttributes) -> bool:
     """Return whether a PolicyRule covers the access."""
 
-    def has(field: str, *words: str) -> bool:
-        return any(each == "*" or each in words for each in rule.get(field) or ())
+    def allows_any(field: str, *values: str) -> bool:
+        return any(each == "*" or each in values for each in rule.get(field) or ())
 
-    if not has("verbs", access.verb):
+    if not allows_any("verbs", access.verb):
         return False
     if access.path:
         return any(
@@ -69,8 +69,8 @@ def rule_allows(rule: UntypedFields, access: AccessAttributes) -> bool:
         )
     subresource, names = access.resource.partition("/")[2], rule.get("resourceNames")
     return (
-        has("apiGroups", access.group)
-        and has("resources", access.resource, f"*/{subresource}" if subresource else "*")
+        allows_any("apiGroups", access.group)
+        and allows_any("resources", access.resource, f"*/{subresource}" if subresource else "*")
         and (not names or access.name in names)
     )
 
@@ -92,15 +92,17 @@ class RbacPolicy:
 
     def rules_of(self, role: AnyRole) -> Iterator[UntypedFields]:
         """Yield the rules of a role. An aggregated one has those of the roles that it selects."""
-        pending, seen = [role], {role.metadata.name}
+        pending, visited = [role], {role.metadata.name}
         while pending:
             role = pending.pop()
             selectors = list(_aggregation_selectors(role))
             if not selectors:
                 yield from (rule for _, rule in enumerate_list_field(role.rest, "rules"))
             for name, other in self._by_kind[ClusterRole.kind].items() if selectors else ():
-                if name not in seen and any(matches(s, other.metadata.labels) for s in selectors):
-                    seen.add(name)
+                if name not in visited and any(
+                    matches(s, other.metadata.labels) for s in selectors
+                ):
+                    visited.add(name)
                     pending.append(other)
 
     def bindings_of(
@@ -126,6 +128,7 @@ class RbacPolicy:
         """Decide on an access. Members of ``system:masters`` may do everything."""
         if MASTERS_GROUP in user.groups:
             return AuthorizationDecision(True)
+        # The dict is an ordered set: each missing role is reported once.
         errors: dict[str, None] = {}
         for binding, subject in self.bindings_of(user, access.namespace):
             role = self.role_of(binding)
@@ -136,8 +139,8 @@ class RbacPolicy:
                 return AuthorizationDecision(
                     True, f"RBAC: allowed by {_describe_grant(binding, subject)}"
                 )
-        listed = f"[{', '.join(errors)}]" if len(errors) > 1 else "".join(errors)
-        return AuthorizationDecision(False, f"RBAC: {listed}" if errors else "")
+        error_text = f"[{', '.join(errors)}]" if len(errors) > 1 else "".join(errors)
+        return AuthorizationDecision(False, f"RBAC: {error_text}" if errors else "")
 
 
 def cached_rbac_policy() -> Subroutine:
@@ -167,6 +170,7 @@ def _subject_matches_user(subject: UntypedFields, binding: AnyRoleBinding, user:
 
 
 def _aggregation_selectors(role: AnyRole) -> Iterator[LabelSelector | None]:
+    """Yield the selectors of a role's ``aggregationRule``; None for a malformed one."""
     for _, each in enumerate_list_field(
         nested_object(role.rest, "aggregationRule"), "clusterRoleSelectors"
     ):
@@ -177,8 +181,12 @@ def _aggregation_selectors(role: AnyRole) -> Iterator[LabelSelector | None]:
 
 
 def _describe_grant(binding: AnyRoleBinding, subject: UntypedFields) -> str:
-    meta, (kind, role), who = binding.metadata, role_ref_of(binding), string_field(subject, "name")
+    meta, (kind, role), subject_name = (
+        binding.metadata,
+        role_ref_of(binding),
+        string_field(subject, "name"),
+    )
     if subject.get("kind") == "ServiceAccount":
-        who += f"/{namespace_of_subject(subject, binding)}"
+        subject_name += f"/{namespace_of_subject(subject, binding)}"
     name = f"{meta.name}/{meta.namespace}".removesuffix("/")
-    return f'{binding.kind} "{name}" of {kind} "{role}" to {subject.get("kind")} "{who}"'
+    return f'{binding.kind} "{name}" of {kind} "{role}" to {subject.get("kind")} "{subject_name}"'

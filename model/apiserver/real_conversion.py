@@ -46,12 +46,12 @@ def has_real_conversion_webhook(definition: CustomResourceDefinition) -> bool:
 
 def kind_for_crd_version(definition: CustomResourceDefinition, version: str) -> Kind:
     """Return the :class:`Kind` of one version of a CRD, which need not be served."""
-    rows = {row.version: row for _, row in kinds_from_crd(definition)}
-    if version in rows:
-        return rows[version]
+    served = {kind_info.version: kind_info for _, kind_info in kinds_from_crd(definition)}
+    if version in served:
+        return served[version]
     unserved = next(each for each in definition.spec.versions if each.name == version)
     return evolve(
-        next(iter(rows.values())),
+        next(iter(served.values())),
         version=version,
         schema=build_structural_schema(definition, unserved),
     )
@@ -63,7 +63,11 @@ def build_conversion_call(
     objects: Sequence[Any],
     calls: Sequence[tuple[str, int]],
 ) -> PendingWebhookCall:
-    """Return the call that converts these JSON objects to the version of ``row``."""
+    """Return the webhook call that converts JSON objects to another version.
+
+    ``row`` is the :class:`Kind` of the target version. ``calls`` has a (label, revision) pair for
+    each object, under which its reply is recorded.
+    """
     request = freeze({"desiredAPIVersion": row.api_version, "objects": list(objects)})
     webhook = nested_object(definition.spec.rest, "conversion", "webhook")
     return PendingWebhookCall(CONVERT, webhook, request, tuple(calls))
@@ -83,7 +87,11 @@ def convert_objects(
     wanted: Sequence[tuple[str, int, Any]],
     recorded: RecordedReplies,
 ) -> Subroutine:
-    """Convert objects to the version of ``row``. Each comes with a label and its revision.
+    """Convert objects to the version of the :class:`Kind` ``row``.
+
+    ``wanted`` has a (label, revision, object) triple for each object. The label and the revision
+    identify the webhook's reply in ``recorded``. If a reply is missing, the handler stops so that
+    the webhook can be called.
 
     Raises :class:`Unreadable` with code 500 if the webhook fails.
     """
@@ -92,36 +100,39 @@ def convert_objects(
     calls = [(f"{CONVERT} {label} to {row.version}", revision) for label, revision, _ in wanted]
     originals = [encode_object(obj) for _, _, obj in wanted]
     if missing := recorded.missing(calls):
-        objects, open_calls = [originals[n] for n in missing], [calls[n] for n in missing]
+        objects, unanswered = [originals[n] for n in missing], [calls[n] for n in missing]
         yield from stop_for_webhook_call(
-            build_conversion_call(definition, row, objects, open_calls)
+            build_conversion_call(definition, row, objects, unanswered)
         )
     results = []
     for original, reply in zip(originals, recorded.replies_to(calls), strict=True):
-        failed = f"conversion webhook for {original['apiVersion']}, Kind={row.kind} failed"
+        error_prefix = f"conversion webhook for {original['apiVersion']}, Kind={row.kind} failed"
         if reply.failure:
-            raise Unreadable(f"{failed}: {reply.failure}", 500)
+            raise Unreadable(f"{error_prefix}: {reply.failure}", 500)
         data = with_original_metadata(original, parse_json_object(reply.body) or {})
         try:
             results.append(prune_and_default_resource(decode_object(data, row=row), row))
         except Undecodable as error:
-            raise Unreadable(f"{failed}: {error}", 500) from None
+            raise Unreadable(f"{error_prefix}: {error}", 500) from None
     return results
 
 
 def run_with_conversion_webhook(
     handler: Subroutine, definition: CustomResourceDefinition, row: Kind, recorded: RecordedReplies
 ) -> Subroutine:
-    """Run a handler for the version of ``row``, converting what it reads and writes."""
+    """Run a handler, converting the custom resources that it reads and writes.
+
+    ``row`` is the :class:`Kind` of the request's version, in which the handler works.
+    """
     result: Any = None
     while True:
         try:
-            ask = handler.send(result)
+            effect = handler.send(result)
         except StopIteration as end:
             return end.value
-        if isinstance(ask, Txn):
-            ask = yield from _convert_txn_for_storage(ask, definition, row, recorded)
-        result = yield from _convert_read_result((yield ask), definition, row, recorded)
+        if isinstance(effect, Txn):
+            effect = yield from _convert_txn_for_storage(effect, definition, row, recorded)
+        result = yield from _convert_read_result((yield effect), definition, row, recorded)
 
 
 def _needs_conversion(obj: Any, row: Kind) -> bool:
@@ -132,15 +143,16 @@ def _convert_txn_for_storage(
     txn: Txn, definition: CustomResourceDefinition, row: Kind, recorded: RecordedReplies
 ) -> Subroutine:
     storage, operations = kind_for_crd_version(definition, storage_version_of(definition)), []
-    for each in txn.success:
-        if isinstance(each, Put) and _needs_conversion(each.value, storage):
+    for operation in txn.success:
+        if isinstance(operation, Put) and _needs_conversion(operation.value, storage):
+            # The transaction compares the mod_revision that was read, which is 0 on create.
             revision = txn.compares[0].value
-            label = f"the update of {each.key}" if revision else f"the new {row.kind}"
+            label = f"the update of {operation.key}" if revision else f"the new {row.kind}"
             (obj,) = yield from convert_objects(
-                definition, storage, [(label, revision, each.value)], recorded
+                definition, storage, [(label, revision, operation.value)], recorded
             )
-            each = evolve(each, value=obj)
-        operations.append(each)
+            operation = evolve(operation, value=obj)
+        operations.append(operation)
     return evolve(txn, success=tuple(operations))
 
 
@@ -150,8 +162,12 @@ def _convert_read_result(
     """Return the result of a read with its objects in the version of ``row``."""
 
     def in_version(found: Sequence[tuple[Any, int]]) -> Subroutine:
-        others = [(store_key_of(obj), at, obj) for obj, at in found if _needs_conversion(obj, row)]
-        results = iter((yield from convert_objects(definition, row, others, recorded)))
+        to_convert = [
+            (store_key_of(obj), revision, obj)
+            for obj, revision in found
+            if _needs_conversion(obj, row)
+        ]
+        results = iter((yield from convert_objects(definition, row, to_convert, recorded)))
         return [next(results) if _needs_conversion(obj, row) else obj for obj, _ in found]
 
     if isinstance(result, CachedObject):

@@ -71,13 +71,13 @@ def render_frozen_object(
 @lru_cache(maxsize=4096)
 def _render_cached(
     obj: IdentityKey[Any],
-    version: int,
+    resource_version: int,
     api_version: str,
     release: Release,
     schema: StructuralSchema | None,
     item: bool,
 ) -> FrozenJson:
-    return freeze(render_object(obj.it, version, api_version, release, schema, item=item))
+    return freeze(render_object(obj.it, resource_version, api_version, release, schema, item=item))
 
 
 def render_object(
@@ -189,18 +189,18 @@ def render_error_response(
         group = ""
     details: dict[str, Any] = {"name": name, "group": group, "kind": subject}
     qualified = f'{subject}{"." if group else ""}{group} "{name}"'
-    why = _error_explanation(response)
+    explanation = _error_explanation(response)
     message = {
         "NotFound": f"{qualified} not found",
         "AlreadyExists": f"{qualified} already exists",
-        "Conflict": f"Operation cannot be fulfilled on {qualified}: {why}",
-        "Forbidden": f"{qualified} is forbidden: {why}",
-        "Invalid": f"{qualified} is invalid: {why}",
-    }.get(reason, why)
+        "Conflict": f"Operation cannot be fulfilled on {qualified}: {explanation}",
+        "Forbidden": f"{qualified} is forbidden: {explanation}",
+        "Invalid": f"{qualified} is invalid: {explanation}",
+    }.get(reason, explanation)
     if response.message.startswith("object is being deleted"):
         message = f"object is being deleted: {message}"
     if reason == "TooManyRequests":
-        return _render_blocked_eviction(response, why)
+        return _render_blocked_eviction(response, explanation)
     if any(cause.reason == "FieldManagerConflict" for cause in response.causes):
         return failure_response(409, response.message, reason, causes=response.causes)
     return failure_response(
@@ -236,11 +236,11 @@ def to_upstream_cause(cause: Cause, route: Route, release: Release) -> Cause:
     return cause
 
 
-def _render_blocked_eviction(response: Response, why: str) -> HttpResponse:
+def _render_blocked_eviction(response: Response, explanation: str) -> HttpResponse:
     """Render a 429 for a blocked eviction, with Retry-After if the budget is not processed yet."""
-    details = {"retryAfterSeconds": 10} if "not been processed" in why else {}
+    details = {"retryAfterSeconds": 10} if "not been processed" in explanation else {}
     message = "Cannot evict pod as it would violate the pod's disruption budget."
-    causes = (Cause("", "DisruptionBudget", why),)
+    causes = (Cause("", "DisruptionBudget", explanation),)
     return failure_response(response.code, message, response.reason, details, causes)
 
 

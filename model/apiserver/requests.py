@@ -198,7 +198,11 @@ class Response:
 
 @frozen
 class RemovedResponse(Response):
-    """The response to a request that removed the object, under ``HandlerOptions.in_full``."""
+    """The response to a request that removed the object from storage.
+
+    It is used only if ``HandlerOptions.in_full`` is set; otherwise a removal gets a plain
+    ``Response``.
+    """
 
 
 @frozen
@@ -234,8 +238,8 @@ def describe_request(request: Any) -> str:
         key += request.obj.metadata.generate_name + "*"
     if isinstance(request, List) and key.endswith("/"):
         key = f"in namespace {key[:-1]}"
-    bound = f" to node {request.node_name}" if isinstance(request, Bind) else ""
-    return f"{verb} {kind} {key}{bound}".rstrip()
+    node_suffix = f" to node {request.node_name}" if isinstance(request, Bind) else ""
+    return f"{verb} {kind} {key}{node_suffix}".rstrip()
 
 
 def describe_patch(body: FrozenJson, type: str) -> str:
@@ -254,20 +258,21 @@ def _describe_json_patch_op(operation: FrozenJson) -> str:
         verb, f"{verb}s"
     )
     value = f"={_truncated_json(operation['value'])}" if "value" in operation else ""
+    # In a JSON Pointer, ~1 stands for a slash and ~0 for a tilde.
     return f"{verb} {path.replace('~1', '/').replace('~0', '~')}{value}"
 
 
-def _describe_merge_patch(body: FrozenJson, at: str, verb: str) -> Iterator[str]:
+def _describe_merge_patch(body: FrozenJson, prefix: str, verb: str) -> Iterator[str]:
     for key, value in body.items():
         directive, _, name = key.partition("/")
         if directive == "$deleteFromPrimitiveList":
-            yield f"removes {_truncated_json(value)} from {at}{name}"
+            yield f"removes {_truncated_json(value)} from {prefix}{name}"
         elif value is None:
-            yield f"removes {at}{key}"
+            yield f"removes {prefix}{key}"
         elif isinstance(value, FrozenMap) and value:
-            yield from _describe_merge_patch(value, f"{at}{key}.", verb)
+            yield from _describe_merge_patch(value, f"{prefix}{key}.", verb)
         else:
-            yield f"{verb} {at}{key}={_truncated_json(value)}"
+            yield f"{verb} {prefix}{key}={_truncated_json(value)}"
 
 
 def _truncated_json(value: FrozenJson, limit: int = 80) -> str:

@@ -74,10 +74,10 @@ class ApiPath:
     def within(self) -> tuple[str, ...]:
         """Return the segments after the namespace: the plural, an optional name and subresource."""
         parts = self.parts
-        is_inside = (
+        has_namespace = (
             len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in _NAMESPACE_SUBRESOURCES
         )
-        return parts[2:] if is_inside else parts
+        return parts[2:] if has_namespace else parts
 
     @property
     def plural(self) -> str:
@@ -101,24 +101,32 @@ def parse_api_path(path: str) -> ApiPath | None:
 @cache
 def served_kinds(release: Release) -> Mapping[tuple[str, str], Kind]:
     """Return the built-in kinds that a release serves, by (apiVersion, plural)."""
-    found = {
-        (version, row.plural): row
-        for row in KIND_TABLE
-        for version in (row.api_version, *row.served)
+    by_resource = {
+        (version, kind_info.plural): kind_info
+        for kind_info in KIND_TABLE
+        for version in (kind_info.api_version, *kind_info.served)
     }
     if release.serves_old_versions:
-        found.update(((version, row.plural), row) for row in KIND_TABLE for version in row.gone)
-    return found
+        by_resource.update(
+            ((version, kind_info.plural), kind_info)
+            for kind_info in KIND_TABLE
+            for version in kind_info.gone
+        )
+    return by_resource
 
 
 def resolve_route(place: ApiPath, row: Kind) -> Route | None:
-    """Return the route to a resource of this kind, or None if the path does not fit the kind."""
+    """Return the route to a resource, or None if the path does not fit its kind.
+
+    ``place`` is the parsed path, and ``row`` is the kind that its plural names.
+    """
     parts = place.within
     namespace = "" if parts == place.parts else place.parts[1]
     if namespace and not row.namespaced:
         return None
-    name, subresource, *more = (*parts[1:], "", "")
-    if any(more) or (name and row.namespaced and not namespace):
+    # The padding makes a missing name or subresource "".
+    name, subresource, *extra_parts = (*parts[1:], "", "")
+    if any(extra_parts) or (name and row.namespaced and not namespace):
         return None
     if subresource and subresource not in row.subresources:
         return None

@@ -60,12 +60,12 @@ def scale_state_of(obj: Any, schema: StructuralSchema | None) -> ScaleState:
         replicas = obj.status.replicas
         return ScaleState(obj.spec.replicas, replicas, format_selector(obj.spec.selector))
     paths = {} if schema is None else schema.scale
-    wanted, replicas, selector = (
+    desired, replicas, selector = (
         _value_at_path(obj, paths.get(name, ""))
         for name in (SPEC_REPLICAS_PATH, "statusReplicasPath", "labelSelectorPath")
     )
     return ScaleState(
-        wanted if type(wanted) is int else None,
+        desired if type(desired) is int else None,
         replicas if type(replicas) is int else 0,
         selector if isinstance(selector, str) else "",
     )
@@ -77,10 +77,10 @@ SPEC_REPLICAS_PATH = "specReplicasPath"
 def _value_at_path(obj: CustomResource, path: str) -> Any:
     """Return the value at a path such as ``.spec.replicas``, or None if it is absent."""
     first, *names = path.removeprefix(".").split(".")
-    found = getattr(obj, first) if first in ("spec", "status") else None
+    value = getattr(obj, first) if first in ("spec", "status") else None
     for name in names:
-        found = found.get(name) if isinstance(found, FrozenMap) else None
-    return found
+        value = value.get(name) if isinstance(value, FrozenMap) else None
+    return value
 
 
 def with_replicas(obj: Any, replicas: int, schema: StructuralSchema | None) -> Any:
@@ -95,8 +95,8 @@ def with_replicas(obj: Any, replicas: int, schema: StructuralSchema | None) -> A
 def _set_at_path(value: Any, names: list[str], replicas: int) -> Any:
     if not names:
         return replicas
-    inside = value if isinstance(value, FrozenMap) else FrozenMap()
-    return inside.set(names[0], _set_at_path(inside.get(names[0]), names[1:], replicas))
+    fields = value if isinstance(value, FrozenMap) else FrozenMap()
+    return fields.set(names[0], _set_at_path(fields.get(names[0]), names[1:], replicas))
 
 
 def scale_json(

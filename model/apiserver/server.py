@@ -79,10 +79,10 @@ def handle_basic_request(request: Request, now: Moment) -> Handler:
 @program
 def handle_with_admission(request: Request, now: Moment) -> Handler:
     """Handle a request in a cluster with limits, quotas, classes, webhooks or CRDs."""
-    request, terms = yield from _apply_crd_schema(
+    request, options = yield from _apply_crd_schema(
         request, HandlerOptions(admission=POLICY_ENFORCING_ADMISSION)
     )
-    return (yield from _dispatch_request(request, now, terms))
+    return (yield from _dispatch_request(request, now, options))
 
 
 @program
@@ -106,21 +106,26 @@ def handle_with_pod_security(request: Request, now: Moment, plugins: tuple[str, 
 def handle_with_field_manager(
     request: Request, now: Moment, admission: Admission, manager: str
 ) -> Handler:
-    """Handle a write in a complete cluster, by the field manager ``manager``."""
-    terms = HandlerOptions(admission=admission, now=now, manager=manager)
-    request, terms = yield from _apply_crd_schema(request, terms)
-    return (yield from _dispatch_request(request, now, terms))
+    """Handle a write that is recorded under the field manager ``manager``.
+
+    It is used in a complete cluster, whose admission configuration is ``admission``.
+    """
+    options = HandlerOptions(admission=admission, now=now, manager=manager)
+    request, options = yield from _apply_crd_schema(request, options)
+    return (yield from _dispatch_request(request, now, options))
 
 
 @program
 def handle_subresource_webhooks(request: Bind | Evict, now: Moment) -> Handler:
     """Handle a binding or an eviction in a cluster that has webhooks for subresources."""
-    terms, name = (
+    options, subresource = (
         HandlerOptions(admission=POLICY_ENFORCING_ADMISSION),
         "binding" if isinstance(request, Bind) else "eviction",
     )
-    rejection: Response | None = yield from admit_binding_or_eviction(request.key, name, terms)
-    return rejection or (yield from _dispatch_request(request, now, terms))
+    rejection: Response | None = yield from admit_binding_or_eviction(
+        request.key, subresource, options
+    )
+    return rejection or (yield from _dispatch_request(request, now, options))
 
 
 @program
@@ -138,29 +143,32 @@ def handle_with_ipaddress_objects(request: Request, now: Moment) -> Handler:
 _RANGE_ALLOCATOR_OPTIONS = HandlerOptions(
     release=evolve(CURRENT_RELEASE, keeps_ip_addresses=False), in_full=True
 )
-"""Allocation from ranges only, as before 1.33. With IPAddress objects, repair cannot go wrong."""
+"""The options for allocating Service addresses from ranges only, as before 1.33.
+
+With IPAddress objects, the repair of allocations cannot go wrong.
+"""
 _IPADDRESS_ALLOCATOR_OPTIONS = HandlerOptions(in_full=True)
 
 
-def _dispatch_request(request: Request, now: Moment, terms: HandlerOptions) -> Handler:
+def _dispatch_request(request: Request, now: Moment, options: HandlerOptions) -> Handler:
     match request:
         case Create():
-            return (yield from handle_create(request, now, terms))
+            return (yield from handle_create(request, now, options))
         case Update(obj=RangeAllocation()):
             return (yield from handle_range_repair(request))
         case Update():
-            return (yield from handle_update(request, terms))
+            return (yield from handle_update(request, options))
         case UpdateStatus():
-            return (yield from handle_status_update(request, terms))
+            return (yield from handle_status_update(request, options))
         case Patch():
             # Imported on demand: most runs send no patch, and the HTTP code is slow to import.
             from wavetank.model.apiserver.typed_patch import handle_patch
 
-            return (yield from handle_patch(request, now, terms))
+            return (yield from handle_patch(request, now, options))
         case Delete(kind=Namespace.kind):
-            return (yield from delete_namespace(request, now, terms))
+            return (yield from delete_namespace(request, now, options))
         case Delete():
-            return (yield from handle_delete(request, now, terms))
+            return (yield from handle_delete(request, now, options))
         case Bind():
             return (yield from handle_binding(request, now))
         case Evict():
@@ -189,12 +197,15 @@ def start_handler(
             now,
         )
     needs_account = ServiceAccount.kind in objects and _needs_service_account(request, cache)
-    is_governed = not _ADMISSION_CONFIG_KINDS.isdisjoint(objects) and any(
+    # True if an object of one of these kinds exists. The isdisjoint test is a fast path.
+    has_admission_config = not _ADMISSION_CONFIG_KINDS.isdisjoint(objects) and any(
         map(objects.get, _ADMISSION_CONFIG_KINDS)
     )
     if Namespace.kind in objects and _is_under_pod_security(request, cache):
         plugins = (
-            POLICY_ENFORCING_ADMISSION if is_governed or needs_account else LIFECYCLE_ONLY_ADMISSION
+            POLICY_ENFORCING_ADMISSION
+            if has_admission_config or needs_account
+            else LIFECYCLE_ONLY_ADMISSION
         ).plugins
         return start_program(
             handle_with_pod_security,
@@ -204,10 +215,14 @@ def start_handler(
         )
     if needs_account:
         return start_program(handle_with_service_account, request, now)
-    if is_governed and isinstance(request, Bind | Evict) and _has_subresource_webhook(cache):
+    if (
+        has_admission_config
+        and isinstance(request, Bind | Evict)
+        and _has_subresource_webhook(cache)
+    ):
         return start_program(handle_subresource_webhooks, request, now)
     return start_program(
-        handle_with_admission if is_governed else handle_basic_request, request, now
+        handle_with_admission if has_admission_config else handle_basic_request, request, now
     )
 
 
@@ -254,18 +269,23 @@ _ADMISSION_CONFIG_KINDS = frozenset(
 """Kinds whose objects affect the admission or validation of other objects."""
 
 
-def _apply_crd_schema(request: Request, terms: HandlerOptions) -> Subroutine:
-    """Prune and default a request's custom resource by its CRD, and add that kind to the terms."""
+def _apply_crd_schema(request: Request, options: HandlerOptions) -> Subroutine:
+    """Prune and default a request's custom resource according to its CRD.
+
+    Return the request, and the options with the custom kind set.
+    """
     if isinstance(request, Patch) and kind_by_name(request.kind).cls is CustomResource:
-        return request, evolve(terms, row=(yield from find_custom_kind(request.kind)))
+        return request, evolve(options, row=(yield from find_custom_kind(request.kind)))
     if not isinstance(request, Create | Update | UpdateStatus):
-        return request, terms
+        return request, options
     if not isinstance(request.obj, CustomResource):
-        return request, terms
-    row = yield from find_custom_kind(request.obj.kind)
-    if row is None:
-        return request, terms
-    return evolve(request, obj=prune_and_default_resource(request.obj, row)), evolve(terms, row=row)
+        return request, options
+    custom_kind = yield from find_custom_kind(request.obj.kind)
+    if custom_kind is None:
+        return request, options
+    return evolve(request, obj=prune_and_default_resource(request.obj, custom_kind)), evolve(
+        options, row=custom_kind
+    )
 
 
 def handle_get(request: Get) -> Handler:

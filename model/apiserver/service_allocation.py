@@ -18,7 +18,7 @@ from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.ip_families import (
-    FAMILIES_AT,
+    IP_FAMILIES_FIELD,
     IPS,
     init_ip_families,
     with_untyped_field,
@@ -66,8 +66,8 @@ def allocated_node_ports(spec: ServiceSpec) -> tuple[int, ...]:
     """Return all node ports that the Service holds, including its health check port."""
     if not has_node_ports(spec):
         return ()
-    checked = (health_check_node_port(spec),) if needs_health_check(spec) else ()
-    return tuple(filter(None, (*map(node_port_of, spec.ports), *checked)))
+    health_check_ports = (health_check_node_port(spec),) if needs_health_check(spec) else ()
+    return tuple(filter(None, (*map(node_port_of, spec.ports), *health_check_ports)))
 
 
 def _specified_node_ports(spec: ServiceSpec) -> set[int]:
@@ -83,9 +83,10 @@ def _allocated_cluster_ips(service: Service | None) -> tuple[str, ...]:
 
 
 def _ip_address_parent(service: Service, family: str, release: Release) -> IpAddressParent | None:
+    """Return the parent for the Service's IPAddress, or None if the release has none."""
     metadata = service.metadata
-    holder = IpAddressParent(family, metadata.namespace, metadata.name, metadata.creation_timestamp)
-    return holder if release.keeps_ip_addresses else None
+    parent = IpAddressParent(family, metadata.namespace, metadata.name, metadata.creation_timestamp)
+    return parent if release.keeps_ip_addresses else None
 
 
 def allocate_ips_and_ports(
@@ -97,100 +98,106 @@ def allocate_ips_and_ports(
     of the Service has not been validated yet.
     """
     if needs_cluster_ip(service.spec):
-        given = yield from _allocate_cluster_ips(service, before, terms)
-        if isinstance(given, Response):
-            return given
-        service = given
+        result = yield from _allocate_cluster_ips(service, before, terms)
+        if isinstance(result, Response):
+            return result
+        service = result
     if not has_node_ports(service.spec):
         return service
-    fresh: list[int] = []
-    given = yield from _allocate_node_ports(service, before, fresh, terms)
-    if isinstance(given, Response):
-        yield from _release_allocations(service, before, fresh, terms)
-    return given
+    new_ports: list[int] = []
+    result = yield from _allocate_node_ports(service, before, new_ports, terms)
+    if isinstance(result, Response):
+        yield from _release_allocations(service, before, new_ports, terms)
+    return result
 
 
 def _allocate_cluster_ips(
-    service: Service, before: Service | None, terms: HandlerOptions
+    service: Service, before: Service | None, options: HandlerOptions
 ) -> Subroutine:
     """Allocate one cluster IP per family. If the second fails, the first leaks, as upstream."""
-    spec, own = service.spec, _allocated_cluster_ips(before)
-    if terms.release.says_ip_families:
-        settled = init_ip_families(spec, ServiceSpec() if before is None else before.spec)
-        if isinstance(settled, tuple):
-            return invalid(service.kind, key_of(service), settled)
-        spec = settled
+    spec, old_ips = service.spec, _allocated_cluster_ips(before)
+    if options.release.says_ip_families:
+        with_families = init_ip_families(spec, ServiceSpec() if before is None else before.spec)
+        if isinstance(with_families, tuple):
+            return invalid(service.kind, key_of(service), with_families)
+        spec = with_families
     addresses = list(cluster_ips_of(spec))
     is_headless = "None" in (spec.cluster_ip, before and before.spec.cluster_ip)
-    families = () if is_headless else spec.rest.get(FAMILIES_AT, ("IPv4",))
-    for index in range(len(own), len(families)):
+    families = () if is_headless else spec.rest.get(IP_FAMILIES_FIELD, ("IPv4",))
+    for index in range(len(old_ips), len(families)):
+        # The requested address is "" if the spec gives none for this family.
         family, requested = families[index], "".join(addresses[index : index + 1])
-        number = yield from _allocate_cluster_ip(service, family, requested, terms)
-        if number is None:
+        offset = yield from _allocate_cluster_ip(service, family, requested, options)
+        if offset is None:
             message = (
                 f"failed to allocate {requested}: it is taken, or not in {SERVICE_CIDRS[family]}"
             )
             if not requested:
                 return _internal_error("failed to allocate a serviceIP: range is full")
             return invalid(service.kind, key_of(service), (Cause(f"spec.{IPS}", INVALID, message),))
-        addresses[index : index + 1] = [offset_to_ip(number, family)]
+        addresses[index : index + 1] = [offset_to_ip(offset, family)]
     spec = evolve(spec, cluster_ip=addresses[0])
     return evolve(service, spec=with_untyped_field(spec, IPS, tuple(addresses)))
 
 
 def _allocate_cluster_ip(
-    service: Service, family: str, requested: str, terms: HandlerOptions
+    service: Service, family: str, requested: str, options: HandlerOptions
 ) -> Subroutine:
     """Allocate the given address (any for "") and return its offset, or None if unavailable."""
-    number = ip_to_offset(requested, family)
-    if requested and number is None:
+    offset = ip_to_offset(requested, family)
+    if requested and offset is None:
         return None
-    if terms.dry_run:
-        return number or 0
+    if options.dry_run:
+        return offset or 0
     if not service.metadata.name:  # an IPAddress cannot refer to an unnamed Service
         return None
     return (
         yield from allocate_from_range(
-            IP_RANGE_NAMES[family], number, _ip_address_parent(service, family, terms.release)
+            IP_RANGE_NAMES[family], offset, _ip_address_parent(service, family, options.release)
         )
     )
 
 
 def _allocate_node_ports(
-    service: Service, before: Service | None, fresh: list[int], terms: HandlerOptions
+    service: Service, before: Service | None, new_ports: list[int], options: HandlerOptions
 ) -> Subroutine:
-    """Allocate the Service's node ports, appending each new allocation to ``fresh``.
+    """Allocate the Service's node ports, appending each new allocation to ``new_ports``.
 
     On create, ports that differ only in protocol share one node port.
     """
     spec, ports = service.spec, list(service.spec.ports)
-    own = () if before is None else _specified_node_ports(before.spec)
-    shared: dict[int, int] = {}
+    old_ports = () if before is None else _specified_node_ports(before.spec)
+    node_port_by_port: dict[int, int] = {}
     for index, port in enumerate(spec.ports):
         number = node_port_of(port)
         if not number and not should_allocate_node_ports(spec):
             continue
         if before is None:
-            alike = (node_port_of(each) for each in ports if each.port == port.port)
-            number = number or next(filter(None, alike), 0)
-        if number not in ((shared.get(port.port),) if before is None else (*own, *fresh)):
+            of_same_port = (node_port_of(each) for each in ports if each.port == port.port)
+            number = number or next(filter(None, of_same_port), 0)
+        # Allocate unless the Service holds the port already: on create through an entry with the
+        # same port number, on update from the stored Service or an earlier entry.
+        if number not in (
+            (node_port_by_port.get(port.port),) if before is None else (*old_ports, *new_ports)
+        ):
             message = (
                 f"{number} is already allocated, or not in "
                 f"{NODE_PORT_RANGE[0]} to {NODE_PORT_RANGE[-1]}"
             )
-            number = yield from _allocate_node_port(number, fresh, terms)
+            number = yield from _allocate_node_port(number, new_ports, options)
             if number is None:
                 cause = Cause(f"spec.ports[{index}].nodePort", INVALID, message)
                 return invalid(service.kind, key_of(service), (cause,))
+        # On update, two entries must not have the same protocol and node port.
         if (port.protocol, number) in (
             (each.protocol, node_port_of(each)) for each in ports[:index]
         ) and before:
             return Response(500, "", f"duplicate nodePort: {{{port.protocol} {number}}}")
-        shared.setdefault(port.port, number)
+        node_port_by_port.setdefault(port.port, number)
         ports[index] = evolve(port, rest=port.rest.set("nodePort", number))
     spec = evolve(spec, ports=tuple(ports))
     if needs_health_check(spec) and not (before and needs_health_check(before.spec)):
-        number = yield from _allocate_node_port(health_check_node_port(spec), fresh, terms)
+        number = yield from _allocate_node_port(health_check_node_port(spec), new_ports, options)
         if number is None:
             return _internal_error(
                 f"failed to allocate HealthCheck NodePort {health_check_node_port(spec)}"
@@ -199,27 +206,32 @@ def _allocate_node_ports(
     return evolve(service, spec=spec)
 
 
-def _allocate_node_port(requested: int, fresh: list[int], terms: HandlerOptions) -> Subroutine:
+def _allocate_node_port(
+    requested: int, new_ports: list[int], options: HandlerOptions
+) -> Subroutine:
     """Allocate the given node port (any for 0) and return it, or None if it is unavailable.
 
     A dry run generates consecutive port numbers beyond the end of the range.
     """
     number = None
-    if terms.dry_run:
-        if requested not in fresh and not (
+    if options.dry_run:
+        if requested not in new_ports and not (
             yield from is_allocated(NODE_PORT_RANGE_NAME, requested)
         ):
-            number = requested or max(fresh[-1] if fresh else NODE_PORT_RANGE.stop, 0) + 1
+            number = requested or max(new_ports[-1] if new_ports else NODE_PORT_RANGE.stop, 0) + 1
     elif not requested or requested in NODE_PORT_RANGE:
         number = yield from allocate_from_range(NODE_PORT_RANGE_NAME, requested or None)
     if number is not None:
-        fresh.append(number)
+        new_ports.append(number)
     return number
 
 
-def _internal_error(why: str) -> Response:
+def _internal_error(message: str) -> Response:
     return VerbatimErrorResponse(
-        500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
+        500,
+        "InternalError",
+        f"Internal error occurred: {message}",
+        causes=(Cause("", "", message),),
     )
 
 
@@ -252,10 +264,10 @@ def release_ips_and_ports(
 
 
 def _release_allocations(
-    service: Service, after: Service | None, ports: list[int], terms: HandlerOptions
+    service: Service, after: Service | None, ports: list[int], options: HandlerOptions
 ) -> Subroutine:
     """Release ``ports``, and the cluster IPs beyond the number that ``after`` has."""
-    if terms.dry_run:
+    if options.dry_run:
         return
     kept = cluster_ips_of(after.spec) if after else ()
     for address in _allocated_cluster_ips(service)[len(kept) :]:
@@ -263,7 +275,7 @@ def _release_allocations(
         number = ip_to_offset(address, family)
         if number is not None:
             yield from release_to_range(
-                IP_RANGE_NAMES[family], number, _ip_address_parent(service, family, terms.release)
+                IP_RANGE_NAMES[family], number, _ip_address_parent(service, family, options.release)
             )
     for number in ports:
         yield from release_to_range(NODE_PORT_RANGE_NAME, number)

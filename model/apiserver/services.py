@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.api.json_mapping import implied_defaults_of
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY, with_untyped_field
+from wavetank.model.apiserver.ip_families import IP_FAMILIES_FIELD, IPS, POLICY, with_untyped_field
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.service_allocation import (
     has_node_ports,
@@ -41,13 +41,14 @@ def _with_allocated_values(old_spec: ServiceSpec, spec: ServiceSpec) -> ServiceS
         spec = with_untyped_field(spec, IPS, spec.rest.get(IPS) or old_spec.rest.get(IPS))
     if should_allocate_node_ports(old_spec) and should_allocate_node_ports(spec):
         used = [*map(node_port_of, spec.ports)]
-        free = {
+        reusable_by_name = {
             each.name: node_port_of(each)
             for each in old_spec.ports
             if node_port_of(each) not in used
         }
         ports = (
-            _with_node_port(port, node_port_of(port) or free.get(port.name)) for port in spec.ports
+            _with_node_port(port, node_port_of(port) or reusable_by_name.get(port.name))
+            for port in spec.ports
         )
         spec = evolve(spec, ports=tuple(ports))
     if needs_health_check(spec):
@@ -65,9 +66,9 @@ def drop_type_dependent_fields(old: Service, new: Service) -> Service:
     Models ``dropTypeDependentFields``.
     """
     old_spec, spec, status = old.spec, new.spec, new.status
-    needless = [] if needs_health_check(spec) else [_HEALTH_CHECK_NODE_PORT]
+    obsolete_keys = [] if needs_health_check(spec) else [_HEALTH_CHECK_NODE_PORT]
     if not needs_cluster_ip(spec):
-        needless += [FAMILIES_AT, POLICY]
+        obsolete_keys += [IP_FAMILIES_FIELD, POLICY]
         spec = with_untyped_field(spec, "internalTrafficPolicy", None)
         if (spec.cluster_ip, spec.rest.get(IPS)) == (old_spec.cluster_ip, old_spec.rest.get(IPS)):
             spec = with_untyped_field(evolve(spec, cluster_ip=""), IPS, None)
@@ -76,11 +77,11 @@ def drop_type_dependent_fields(old: Service, new: Service) -> Service:
         if has_node_ports(old_spec) and old_ports.issuperset(map(node_port_of, spec.ports)):
             spec = evolve(spec, ports=tuple(_with_node_port(port, None) for port in spec.ports))
         if not (needs_cluster_ip(spec) and spec.rest.get("externalIPs")):
-            needless += ["externalTrafficPolicy"]
+            obsolete_keys += ["externalTrafficPolicy"]
     if spec.type != "LoadBalancer":
-        needless += ["allocateLoadBalancerNodePorts", "loadBalancerClass"]
+        obsolete_keys += ["allocateLoadBalancerNodePorts", "loadBalancerClass"]
         status = evolve(status, rest=status.rest.discard("loadBalancer"))
-    for key in needless:
+    for key in obsolete_keys:
         if spec.rest.get(key) == old_spec.rest.get(key, implied_defaults_of(old_spec).get(key)):
             spec = with_untyped_field(spec, key, None)
     return evolve(new, spec=spec, status=status)

@@ -145,6 +145,7 @@ def _delete_from_primitive_list(current: JsonObject, key: str, values: Json) -> 
     if values is None:
         current.pop(key, None)
     elif isinstance(existing, list) and isinstance(values, list):
+        # Called only to raise if the item types differ.
         _list_element_types([*existing, *values])
         deleted = _index_by_identity(values, "")
         current[key] = [item for item in existing if _item_identity(item, "") not in deleted]
@@ -159,13 +160,15 @@ def _merge_lists(existing: list[Json], patch: list[Json], field: FieldSchema) ->
     key = field.merge_key
     existing, patch = _apply_list_directives(existing, patch, key)
     merged = list(existing)
-    places = _index_by_identity(merged, key)
+    indexes = _index_by_identity(merged, key)
     for item in patch:
-        at = places.setdefault(_item_identity(item, key), len(merged))
-        if at == len(merged):
+        index = indexes.setdefault(_item_identity(item, key), len(merged))
+        if index == len(merged):
             merged.append(deep_copy_json(item))
         else:
-            merged[at] = _merge_map(merged[at], deep_copy_json(item), field.type.removeprefix("[]"))
+            merged[index] = _merge_map(
+                merged[index], deep_copy_json(item), field.type.removeprefix("[]")
+            )
     return _normalize_element_order(merged, patch, existing, key)
 
 
@@ -181,7 +184,7 @@ def _apply_list_directives(
     existing: list[Json], patch: list[Json], key: str
 ) -> tuple[list[Json], list[Json]]:
     """Apply the patch's directive items to the list; return it and the remaining patch items."""
-    plain = [item for item in patch if PATCH_DIRECTIVE not in item]
+    ordinary_items = [item for item in patch if PATCH_DIRECTIVE not in item]
     replaces = False
     deleted = set()
     for item in patch:
@@ -195,10 +198,10 @@ def _apply_list_directives(
         elif PATCH_DIRECTIVE in item:
             raise internal_patch_error(f"unknown patch type: {describe_json_value(directive)}")
     if replaces:
-        return plain, []
+        return ordinary_items, []
     return [
         item for item in existing if _item_identity(item, key) not in deleted
-    ] if deleted else existing, plain
+    ] if deleted else existing, ordinary_items
 
 
 def _item_identity(item: Json, key: str) -> Hashable:
@@ -216,10 +219,10 @@ def _item_identity(item: Json, key: str) -> Hashable:
 
 def _index_by_identity(items: list[Json], key: str) -> dict[Hashable, int]:
     """Return the index of each list item by identity; for duplicates, the first index."""
-    places: dict[Hashable, int] = {}
-    for number, item in enumerate(items):
-        places.setdefault(_item_identity(item, key), number)
-    return places
+    indexes: dict[Hashable, int] = {}
+    for index, item in enumerate(items):
+        indexes.setdefault(_item_identity(item, key), index)
+    return indexes
 
 
 # -- list order -----------------------------------------------------------------------------------
@@ -229,8 +232,8 @@ def _merge_in_order(
     current: JsonObject, patch: JsonObject, key: str, order: Json, type: str
 ) -> None:
     """Merge the patch's list ``key``, if present, and sort the items according to ``order``."""
-    existing, given = current.get(key, []), patch.get(key, [])
-    for each in (order, existing, given):
+    existing, patch_items = current.get(key, []), patch.get(key, [])
+    for each in (order, existing, patch_items):
         if not isinstance(each, list):
             raise internal_patch_error(
                 f"expected a list as {key}, found {describe_json_value(each)}"
@@ -238,16 +241,18 @@ def _merge_in_order(
     field = _field_schema(type, key)
     if not field.type.startswith("[]"):
         raise internal_patch_error(f"expected a list after {SET_ELEMENT_ORDER}, found {key}")
-    _validate_element_order(given, order, field.merge_key)
+    _validate_element_order(patch_items, order, field.merge_key)
     merged = existing
     if key in patch:
         del patch[key]
-        if not existing and not given:
+        if not existing and not patch_items:
             raise internal_patch_error("no elements in any of the given slices")
         merged = (
-            _merge_lists(existing, given, field) if existing else _strip_nulls_and_directives(given)
+            _merge_lists(existing, patch_items, field)
+            if existing
+            else _strip_nulls_and_directives(patch_items)
         )
-    if existing or given:
+    if existing or patch_items:
         current[key] = _normalize_element_order(merged, order, existing, field.merge_key)
 
 
@@ -255,41 +260,48 @@ def _validate_element_order(patch: list[Json], order: list[Json], key: str) -> N
     """Check that the patch's items appear in ``$setElementOrder``, in the same order."""
     if not order:
         return
-    left = iter([_item_identity(item, key) for item in order])
+    remaining_order = iter([_item_identity(item, key) for item in order])
     for item in patch:
-        if not _has_directive(item) and _item_identity(item, key) not in left:
+        # The membership test consumes the iterator, so this checks for a subsequence.
+        if not _has_directive(item) and _item_identity(item, key) not in remaining_order:
             raise internal_patch_error(
                 "The order in patch list doesn't match $setElementOrder list"
             )
 
 
 def _normalize_element_order(
-    merged: list[Json], first: list[Json], existing: list[Json], key: str
+    merged: list[Json], order: list[Json], existing: list[Json], key: str
 ) -> list[Json]:
-    """Sort merged items by their order in ``first``, and the rest by their order in the old list.
+    """Sort merged items as in ``order``, and the rest as in the old list ``existing``.
 
-    An item that is not in ``first`` precedes one that is only if it did so in the old list. Items
+    An item that is not in ``order`` precedes one that is only if it did so in the old list. Items
     that a patch adds therefore come first.
     """
-    requested, old = _index_by_identity(first, key), _index_by_identity(existing, key)
-    marked = [(_item_identity(item, key), item) for item in merged]
+    new_index, old_index = _index_by_identity(order, key), _index_by_identity(existing, key)
+    identified = [(_item_identity(item, key), item) for item in merged]
     ordered = sorted(
-        ((requested[mark], mark, item) for mark, item in marked if mark in requested),
+        (
+            (new_index[identity], identity, item)
+            for identity, item in identified
+            if identity in new_index
+        ),
         key=_position_sort_key,
     )
     others = [
-        (old.get(mark, len(existing)), item) for mark, item in marked if mark not in requested
+        (old_index.get(identity, len(existing)), item)
+        for identity, item in identified
+        if identity not in new_index
     ]
     others.sort(key=_position_sort_key)
     out: list[Json] = []
     remaining = deque(others)
-    for _, mark, item in ordered:
-        while remaining and mark in old and remaining[0][0] < old[mark]:
+    for _, identity, item in ordered:
+        while remaining and identity in old_index and remaining[0][0] < old_index[identity]:
             out.append(remaining.popleft()[1])
         out.append(item)
     return out + [item for _, item in remaining]
 
 
-def _position_sort_key(pair: tuple[Any, ...]) -> int:
-    place: int = pair[0]
-    return place
+def _position_sort_key(entry: tuple[Any, ...]) -> int:
+    position: int = entry[0]
+    return position

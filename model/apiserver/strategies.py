@@ -1,7 +1,8 @@
 """Per-kind registry strategies: fields that the server sets on create and update.
 
 Models ``PrepareForCreate`` and ``PrepareForUpdate`` of the strategies in pkg/registry. Covers only
-the fields that HTTP clients see and no simulated component reads (``HandlerOptions.in_full``).
+the fields that HTTP clients see and no simulated component reads, so it applies only if
+``HandlerOptions.in_full`` is set.
 """
 
 from __future__ import annotations
@@ -40,8 +41,8 @@ def apply_update_strategy(stored: Any, obj: Any) -> Any:
     obj = _with_secrets_by_name(obj)
     if obj.kind != "DaemonSet" or not _template_generation(stored):
         return obj
-    is_new = obj.spec.template != stored.spec.template
-    return _with_template_generation(obj, _template_generation(stored) + is_new)
+    template_changed = obj.spec.template != stored.spec.template
+    return _with_template_generation(obj, _template_generation(stored) + template_changed)
 
 
 def apply_status_strategy(stored: Any, obj: Any, now: int) -> Any:

@@ -43,10 +43,10 @@ def validate_manifest_object(
         yield from validate_new_job_selector(
             with_generated_selector(job, CURRENT_RELEASE.job_labels)
         )
-    for number, port in enumerate(obj.spec.ports if obj.kind == "Service" else ()):
+    for index, port in enumerate(obj.spec.ports if obj.kind == "Service" else ()):
         if not 0 <= (node_port := port.rest.get("nodePort") or 0) <= 65535:
-            what = f"expected 1 to 65535, found {node_port}"  # whatever the cluster's range is
-            yield Cause(f"spec.ports[{number}].nodePort", INVALID, what)
+            message = f"expected 1 to 65535, found {node_port}"  # whatever the cluster's range is
+            yield Cause(f"spec.ports[{index}].nodePort", INVALID, message)
 
 
 def validate_external_write(
@@ -97,9 +97,11 @@ def validate_external_write(
 
 def _validate_csi_node_update(old: Any, new: Any) -> Iterator[Cause]:
     """Validate that the drivers that stay in a CSINode keep their node ID and topology keys."""
-    before = {each.get("name"): each for each in encode(old).get("spec", {}).get("drivers") or ()}
+    old_drivers = {
+        each.get("name"): each for each in encode(old).get("spec", {}).get("drivers") or ()
+    }
     for driver in encode(new).get("spec", {}).get("drivers") or ():
-        stored = before.get(driver.get("name"), driver)
+        stored = old_drivers.get(driver.get("name"), driver)
         if any(stored.get(key) != driver.get(key) for key in ("nodeID", "topologyKeys")):
             yield Cause("spec.drivers", INVALID, "field is immutable")
 

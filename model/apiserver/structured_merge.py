@@ -3,6 +3,9 @@
 Models the typed values of structured-merge-diff. Functions take and return JSON data, and a result
 may share parts with its input. Null is an ordinary value. A list item whose keys cannot be
 determined has no path element and is treated as part of the list itself.
+
+A *path element* is one step of a ``fieldsV1`` path, such as ``f:spec``. A value's ``shape`` is its
+schema for merging: whether it is atomic, and which keys identify the items of a list.
 """
 
 from __future__ import annotations
@@ -47,28 +50,30 @@ def children_by_path_element(value: Any, shape: MergeType) -> dict[str, Any] | N
     if isinstance(value, dict):
         return None if shape.is_atomic else {f"f:{name}": item for name, item in value.items()}
     if isinstance(value, list) and shape.list_keys is not None:
-        found: dict[str | None, list[Any]] = {}
+        grouped: dict[str | None, list[Any]] = {}
         for item in value:
-            found.setdefault(list_item_path_element(item, shape), []).append(item)
-        return {key: tuple(same) if same[1:] else same[0] for key, same in found.items() if key}
+            grouped.setdefault(list_item_path_element(item, shape), []).append(item)
+        return {
+            key: tuple(items) if items[1:] else items[0] for key, items in grouped.items() if key
+        }
     return None
 
 
 def list_key_errors(value: Any, shape: MergeType, path: FieldPath = ()) -> Iterator[str]:
     """Yield an error, with the list's path, for each list item with missing or duplicate keys."""
     if isinstance(value, list) and shape.list_keys is not None:
-        seen = set()
-        for number, item in enumerate(value):
+        earlier_elements = set()
+        for index, item in enumerate(value):
             element = list_item_path_element(item, shape)
             if element is None:
                 keys = ", ".join(shape.list_keys)
-                yield f"{format_field_path(path)}: element {number} has none of its keys: {keys}"
-            elif element in seen:
+                yield f"{format_field_path(path)}: element {index} has none of its keys: {keys}"
+            elif element in earlier_elements:
                 yield (
                     f"{format_field_path(path)}: duplicate entries "
                     f"for key {format_field_path((element,))}"
                 )
-            seen.add(element)
+            earlier_elements.add(element)
     for element, item in (children_by_path_element(value, shape) or {}).items():
         yield from list_key_errors(item, child_merge_type(shape, element), (*path, element))
 
@@ -92,27 +97,27 @@ def to_field_set(value: Any, shape: MergeType) -> FieldSet:
 
 
 def _owned_paths(value: Any, shape: MergeType, path: FieldPath) -> Iterator[FieldPath]:
-    inside = children_by_path_element(value, shape)
-    if inside is None:
+    children = children_by_path_element(value, shape)
+    if children is None:
         yield path
         return
-    for element, item in inside.items():
-        below = (*path, element)
-        yield from _owned_paths(item, child_merge_type(shape, element), below)
+    for element, item in children.items():
+        child_path = (*path, element)
+        yield from _owned_paths(item, child_merge_type(shape, element), child_path)
         if not is_struct_field(shape, element) or item == {}:
-            yield below
+            yield child_path
 
 
 def with_enclosing_fields(fields: FieldSet, shape: MergeType) -> FieldSet:
     """Return the set plus the enclosing struct fields, which are not owned by themselves."""
-    found = set(fields)
+    extended = set(fields)
     for path in fields:
-        at = shape
-        for number, element in enumerate(path[:-1]):
-            if is_struct_field(at, element):
-                found.add(path[: number + 1])
-            at = child_merge_type(at, element)
-    return frozenset(found)
+        current_shape = shape
+        for index, element in enumerate(path[:-1]):
+            if is_struct_field(current_shape, element):
+                extended.add(path[: index + 1])
+            current_shape = child_merge_type(current_shape, element)
+    return frozenset(extended)
 
 
 # -- comparison -----------------------------------------------------------------------------------
@@ -128,15 +133,16 @@ class FieldDiff:
 
 def diff_fields(old: Any, new: Any, shape: MergeType) -> FieldDiff:
     """Return the fields that differ between ``old`` and ``new``."""
-    found: dict[str, set[FieldPath]] = {"written": set(), "removed": set()}
-    for what, path in _diff_paths(old, new, shape, ()):
-        found[what].add(path)
-    return FieldDiff(**{what: frozenset(paths) for what, paths in found.items()})
+    paths_by_change: dict[str, set[FieldPath]] = {"written": set(), "removed": set()}
+    for change, path in _diff_paths(old, new, shape, ()):
+        paths_by_change[change].add(path)
+    return FieldDiff(**{change: frozenset(paths) for change, paths in paths_by_change.items()})
 
 
 def _diff_paths(
     old: Any, new: Any, shape: MergeType, path: FieldPath
 ) -> Iterator[tuple[str, FieldPath]]:
+    """Yield ("written" or "removed", path) for each difference at or below ``path``."""
     if same_json(old, new):
         return
     old_parts, new_parts = (
@@ -144,6 +150,7 @@ def _diff_paths(
     )
     if new is ABSENT:
         yield "removed", path
+    # One side is a leaf, is atomic or is absent, or neither side has children.
     elif None in (old_parts, new_parts) or not (old_parts or new_parts):
         yield "written", path
     old_parts, new_parts = old_parts or {}, new_parts or {}
@@ -182,8 +189,9 @@ def _merge_lists(
         key: merge_applied(live_parts.get(key), item, item_shape)
         for key, item in applied_parts.items()
     }
-    waiting = list(applied_parts)[::-1]
-    shared = [element for element in waiting if element in live_parts]
+    # Both lists are stacks: the next element in applied order is at the end.
+    unplaced = list(applied_parts)[::-1]
+    shared = [element for element in unplaced if element in live_parts]
     out: list[Any] = []
     for item in live:
         element = list_item_path_element(item, shape)
@@ -191,10 +199,11 @@ def _merge_lists(
             out.append(item)
         elif shared and shared[-1] == element:
             shared.pop()
-            before = waiting.index(element)
-            out.extend(merged_items[each] for each in waiting[before:][::-1])
-            del waiting[before:]
-    return out + [merged_items[each] for each in waiting[::-1]]
+            # Emit this item, preceded by the applied items that come before it.
+            index = unplaced.index(element)
+            out.extend(merged_items[each] for each in unplaced[index:][::-1])
+            del unplaced[index:]
+    return out + [merged_items[each] for each in unplaced[::-1]]
 
 
 # -- removal --------------------------------------------------------------------------------------

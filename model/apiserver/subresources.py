@@ -103,32 +103,32 @@ def _scale_response(call: RoutedRequest, obj: Any, version: int) -> HttpResponse
     schema = call.route.row.schema
     if scale_state_of(obj, schema).wanted is None:
         path = "" if schema is None else schema.scale.get(SPEC_REPLICAS_PATH, "")
-        why = f'Internal error occurred: the spec replicas field "{path}" does not exist'
-        return failure_response(500, why, "InternalError", causes=(Cause("", "", why),))
+        message = f'Internal error occurred: the spec replicas field "{path}" does not exist'
+        return failure_response(500, message, "InternalError", causes=(Cause("", "", message),))
     return HttpResponse(200, freeze(scale_json(obj, version, schema)))
 
 
 def update_scale(call: RoutedRequest) -> Subroutine:
     """Handle a PUT or PATCH of a workload's scale, which changes only its replica count."""
-    route, given = call.route, parse_json_body(call.body)
+    route, body = call.route, parse_json_body(call.body)
     schema = route.row.schema
     is_patch = call.content_type.partition(";")[0].endswith(_PATCH_MEDIA_SUFFIXES)
 
-    def make(found: KeyValue) -> DesiredObject | Response:
-        live, data, now = stored_object_json(found, call), given, format_time(call.now)
+    def desired_object(found: KeyValue) -> DesiredObject | Response:
+        live, data, now = stored_object_json(found, call), body, format_time(call.now)
         before = with_scale_managed_fields(
             scale_json(found.value, found.mod_revision, schema), live, schema
         )
         is_apply = call.content_type.startswith(APPLY_PATCH)
         if is_apply:
             force = bool_query_param(call.query, "force")
-            data = apply(before, given, call.manager, force, _SCALE_TYPE, now, "scale")
+            data = apply(before, body, call.manager, force, _SCALE_TYPE, now, "scale")
             if isinstance(data, ApplyConflicts):
                 return VerbatimErrorResponse(
                     data.code, data.reason, data.message, causes=data.causes
                 )
         elif is_patch:
-            data = apply_patch_by_type(before, given, call.content_type, _SCALE_TYPE)
+            data = apply_patch_by_type(before, body, call.content_type, _SCALE_TYPE)
         data = validate_subresource_body(data, "Scale", route)
         metadata, replicas = (
             nested_object(data, "metadata"),
@@ -152,7 +152,8 @@ def update_scale(call: RoutedRequest) -> Subroutine:
         version = resource_version_in_body(data) or found.mod_revision
         return DesiredObject(obj, version, metadata.get("uid", ""))
 
-    response = yield from handle_http_update(route.row.name, route.key, make, call.terms)
+    response = yield from handle_http_update(route.row.name, route.key, desired_object, call.terms)
+    # A validation error of the Scale itself names that kind instead of the workload's.
     if response.message.startswith("Scale "):
         route = evolve(route, row=evolve(route.row, kind="Scale"), api_version="autoscaling/v1")
     if not response.ok:

@@ -88,12 +88,13 @@ def prepare_delete_txn(found: KeyValue, obj: Any, *, by_update: bool = False) ->
 
 
 @lru_cache(1024)
-def _read_key_ops(key: str) -> tuple[Range]:
+def _cached_read_ops(key: str) -> tuple[Range]:
+    """Return the failure branch of a compare-and-swap: one read of the key."""
     return (Range(key),)
 
 
 def _compare_and_swap_txn(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
-    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), _read_key_ops(key))
+    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), _cached_read_ops(key))
 
 
 def txn_success_response(

@@ -67,12 +67,12 @@ def handle_patch(
         return Response(404, "NotFound", f"{request.kind} has no {request.subresource} subresource")
     subresource = "" if request.subresource == "scale" else request.subresource
 
-    def make(found: KeyValue) -> DesiredObject:
+    def desired_object(found: KeyValue) -> DesiredObject:
         return _patch_stored_object(request, route, found, now)
 
     try:
         response: Response = yield from handle_http_update(
-            request.kind, request.key, make, terms, subresource
+            request.kind, request.key, desired_object, terms, subresource
         )
         if response.code != 404 or request.type != "apply" or request.subresource:
             return response
@@ -116,10 +116,10 @@ def _normalize_for_comparison(data: Any) -> object:
     return data | {"metadata": kept}
 
 
-def _route_for_patch(request: Patch, custom: Kind | None) -> Route:
-    row = custom or kind_by_name(request.kind)
+def _route_for_patch(request: Patch, custom_kind: Kind | None) -> Route:
+    kind_info = custom_kind or kind_by_name(request.kind)
     namespace, _, name = request.key.rpartition("/")
-    return Route(row, row.api_version, namespace, name, request.subresource)
+    return Route(kind_info, kind_info.api_version, namespace, name, request.subresource)
 
 
 def _patch_target_json(request: Patch, route: Route, stored: Any, version: int) -> dict[str, Any]:

@@ -42,14 +42,14 @@ def handle_update(request: Update, terms: HandlerOptions = SIMULATED_CLIENT_OPTI
     obj = prepare_for_storage(request.obj)
     version = request.resource_version
 
-    def decide(found: KeyValue) -> PreparedTxn | Response | Subroutine:
+    def prepare_txn(found: KeyValue) -> PreparedTxn | Response | Subroutine:
         if terms is SIMULATED_CLIENT_OPTIONS:
             return prepare_update(found, obj, version)
         return admit_update(
             found, obj, lambda mutated: prepare_update(found, mutated, version, terms), terms
         )
 
-    return guaranteed_update(obj.kind, key_of(obj), decide)
+    return guaranteed_update(obj.kind, key_of(obj), prepare_txn)
 
 
 def handle_status_update(
@@ -58,16 +58,16 @@ def handle_status_update(
     """Update the object's status."""
     obj = request.obj
 
-    def decide(found: KeyValue) -> PreparedTxn | Response | Subroutine:
+    def prepare_txn(found: KeyValue) -> PreparedTxn | Response | Subroutine:
         if terms is SIMULATED_CLIENT_OPTIONS:
             return prepare_status_update(found, request)
 
-        def written(mutated: Any) -> PreparedTxn | Response:
+        def prepare_mutated(mutated: Any) -> PreparedTxn | Response:
             return prepare_status_update(found, evolve(request, obj=mutated), terms)
 
-        return admit_update(found, obj, written, terms, "status")
+        return admit_update(found, obj, prepare_mutated, terms, "status")
 
-    return guaranteed_update(obj.kind, key_of(obj), decide)
+    return guaranteed_update(obj.kind, key_of(obj), prepare_txn)
 
 
 def handle_binding(request: Bind, now: Moment) -> Handler:
@@ -84,9 +84,9 @@ def prepare_update(
     terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS,
 ) -> PreparedTxn | Response:
     """Return the transaction that updates the object's spec and metadata, or a response."""
-    why = update_precondition_error(found, obj.metadata.uid, resource_version)
-    if why is not None:
-        return conflict(obj.kind, key_of(obj), why)
+    error = update_precondition_error(found, obj.metadata.uid, resource_version)
+    if error is not None:
+        return conflict(obj.kind, key_of(obj), error)
     obj = with_stored_finalizers(found.value, obj)
     return prepare_validated_update(
         found, with_server_managed_fields(found.value, obj, terms), terms
@@ -114,12 +114,14 @@ def prepare_validated_update(
         ),
     )
     if causes:
-        looks = (stored.kind not in _KINDS_VALIDATED_ONCE) + (
+        # Count the kind's own validation passes over the metadata, each of which reports the same
+        # errors again.
+        passes = (stored.kind not in _KINDS_VALIDATED_ONCE) + (
             stored.kind not in _KINDS_SKIPPING_CREATE_CHECKS
         )
         if stored.kind in terms.release.validated_twice:
-            causes, looks = (*causes, *kind_by_name(stored.kind).validate(changed)), looks + 1
-        causes = _repeat_causes(causes, 1 if terms.row else looks)
+            causes, passes = (*causes, *kind_by_name(stored.kind).validate(changed)), passes + 1
+        causes = _repeat_causes(causes, 1 if terms.row else passes)
         return invalid(stored.kind, key_of(stored), causes)
     return _prepare_write(found, changed, terms)
 
@@ -141,9 +143,9 @@ def prepare_status_update(
 ) -> PreparedTxn | Response:
     """Return the transaction that updates the object's status, or a response."""
     obj = request.obj
-    why = update_precondition_error(found, obj.metadata.uid, request.resource_version)
-    if why is not None:
-        return conflict(obj.kind, key_of(obj), why)
+    error = update_precondition_error(found, obj.metadata.uid, request.resource_version)
+    if error is not None:
+        return conflict(obj.kind, key_of(obj), error)
     changed = evolve(found.value, status=obj.status)
     if terms.manager:
         # Imported on demand: only served models have field managers.
@@ -158,11 +160,11 @@ def prepare_validated_status(
 ) -> PreparedTxn | Response:
     """Validate the status update; return the transaction that writes it, or a response."""
     stored = found.value
-    guards = terms.release.guards_statuses
+    guards_statuses = terms.release.guards_statuses
     if terms.in_full:
         changed = apply_status_strategy(stored, changed, terms.now)
     if (
-        guards
+        guards_statuses
         and stored.kind == "Pod"
         and "qosClass" in stored.status.rest.keys() - changed.status.rest
     ):
@@ -171,17 +173,21 @@ def prepare_validated_status(
         changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
-    row = kind_by_name(stored.kind)
+    kind_info = kind_by_name(stored.kind)
     metadata_causes = (
         ()
         if changed.metadata is stored.metadata
-        else validate_object_meta(changed, row.validate_name)
+        else validate_object_meta(changed, kind_info.validate_name)
     )
     causes = (
         *_repeat_causes(tuple(metadata_causes), stored.kind not in _STATUS_KINDS_VALIDATED_ONCE),
         *validate_metadata_update(stored, changed, status=True),
-        *(validate_status_update(stored, changed, of_jobs=guards) if terms.in_full else ()),
-        *row.validate_status(stored, changed),
+        *(
+            validate_status_update(stored, changed, of_jobs=guards_statuses)
+            if terms.in_full
+            else ()
+        ),
+        *kind_info.validate_status(stored, changed),
         *validate_custom_resource(changed, stored, terms, status=True),
     )
     if causes:
@@ -194,9 +200,9 @@ def prepare_binding(
 ) -> PreparedTxn | Response:
     """Return the transaction that binds a pod to its node, or a conflict."""
     pod: Pod = found.value
-    why = binding_error(pod, request.uid)
-    if why is not None:
-        return conflict(Pod.kind, request.key, why)
+    error = binding_error(pod, request.uid)
+    if error is not None:
+        return conflict(Pod.kind, request.key, error)
     pod = evolve(pod, spec=evolve(pod.spec, node_name=request.node_name))
     status = pod.status
     if terms.release.clears_nominations:
@@ -255,23 +261,28 @@ def validate_metadata_update(old: Any, new: Any, *, status: bool = False) -> Ite
     The real API server validates metadata twice, once generically and again in the validation of
     most kinds, and reports each cause twice. The model does the same.
     """
-    stored, wanted = old.metadata, new.metadata
-    found = (
-        *validate_no_new_finalizers(stored, wanted),
-        *_validate_immutable_metadata(stored, wanted),
+    stored, updated = old.metadata, new.metadata
+    causes = (
+        *validate_no_new_finalizers(stored, updated),
+        *_validate_immutable_metadata(stored, updated),
     )
-    yield from found
+    yield from causes
     if old.kind not in (_STATUS_KINDS_VALIDATED_ONCE if status else _KINDS_VALIDATED_ONCE):
-        yield from found
+        yield from causes
 
 
-def _repeat_causes(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
-    """Repeat each cause as upstream does for a kind that validates metadata ``looks`` times."""
+def _repeat_causes(causes: tuple[Cause, ...], passes: int) -> tuple[Cause, ...]:
+    """Repeat each cause as upstream does for a kind that validates metadata repeatedly.
+
+    ``passes`` is the number of the kind's own passes over the metadata. An error in a finalizer is
+    reported once per pass, one in the labels, annotations or owner references two more times, and
+    any other error once.
+    """
     repeated: list[Cause] = []
-    for each in causes:
-        times = looks if each.field.startswith("metadata.finalizers[") else 1
-        repeated += [each] * (
-            2 + looks if each.field.startswith(_REVALIDATED_METADATA_FIELDS) else times
+    for cause in causes:
+        times = passes if cause.field.startswith("metadata.finalizers[") else 1
+        repeated += [cause] * (
+            2 + passes if cause.field.startswith(_REVALIDATED_METADATA_FIELDS) else times
         )
     return tuple(repeated)
 
@@ -288,10 +299,13 @@ _REVALIDATED_METADATA_FIELDS = (
     "metadata.ownerReferences",
 )
 _STATUS_KINDS_VALIDATED_ONCE = ("CronJob", "PodDisruptionBudget")
+"""Kinds whose status validation does not repeat the generic metadata checks."""
+
 _KINDS_VALIDATED_ONCE = (
     *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget"),
     *("EndpointSlice", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
+"""Kinds whose own update validation does not repeat the generic metadata checks."""
 
 
 def validate_no_new_finalizers(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
@@ -304,17 +318,17 @@ def validate_no_new_finalizers(stored: ObjectMeta, wanted: ObjectMeta) -> Iterat
         yield Cause("metadata.finalizers", FORBIDDEN, message)
 
 
-def _validate_immutable_metadata(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
+def _validate_immutable_metadata(stored: ObjectMeta, updated: ObjectMeta) -> Iterator[Cause]:
     """Yield an error for each change to the immutable identity and deletion fields."""
     for field, old, new in (
-        ("name", stored.name, wanted.name),
-        ("namespace", stored.namespace, wanted.namespace),
-        ("uid", stored.uid, wanted.uid),
-        ("deletionTimestamp", stored.deletion_timestamp, wanted.deletion_timestamp),
+        ("name", stored.name, updated.name),
+        ("namespace", stored.namespace, updated.namespace),
+        ("uid", stored.uid, updated.uid),
+        ("deletionTimestamp", stored.deletion_timestamp, updated.deletion_timestamp),
         (
             "deletionGracePeriodSeconds",
             stored.deletion_grace_period_seconds,
-            wanted.deletion_grace_period_seconds,
+            updated.deletion_grace_period_seconds,
         ),
     ):
         if old != new:
@@ -365,7 +379,10 @@ def with_server_managed_fields(
 
 
 def _rest_with_stored_status(stored: UntypedFields, sent: UntypedFields) -> UntypedFields:
-    """Return a custom resource's other fields, which hold its status if that is empty."""
+    """Return a custom resource's untyped fields with the stored ``status`` entry, if any.
+
+    An empty status is kept among the untyped fields.
+    """
     return sent.set("status", stored["status"]) if "status" in stored else sent.discard("status")
 
 

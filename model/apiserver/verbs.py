@@ -40,7 +40,7 @@ from wavetank.model.apiserver.http_update import (
     DesiredObjectFunc,
     handle_http_update,
 )
-from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY
+from wavetank.model.apiserver.ip_families import IP_FAMILIES_FIELD, IPS, POLICY
 from wavetank.model.apiserver.listing import check_version_not_too_large, fetch_list, render_list
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.namespaces import delete_namespace
@@ -99,15 +99,15 @@ class RoutedRequest:
     @property
     def terms(self) -> HandlerOptions:
         """Return the :class:`HandlerOptions` for handling this request."""
-        row = self.route.row
-        is_custom = row.cls is CustomResource
+        kind_info = self.route.row
+        is_custom = kind_info.cls is CustomResource
         return HandlerOptions(
             self.release,
             bool(self.query.get("dryRun")),
             in_full=True,
-            whole=is_custom and not row.has_status,
+            whole=is_custom and not kind_info.has_status,
             admission=self.admission,
-            row=row if is_custom else None,
+            row=kind_info if is_custom else None,
             api_version=self.route.api_version,
             now=self.now,
             user=self.user,
@@ -135,7 +135,7 @@ def update_managed_fields(call: RoutedRequest, obj: Any, found: KeyValue | None 
     new = render_object(obj, 0, version, release)
     if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # set by the server
         new["spec"] = {} if live is None else live["spec"]
-    for key in (FAMILIES_AT, POLICY, IPS) if obj.kind == "Service" else ():
+    for key in (IP_FAMILIES_FIELD, POLICY, IPS) if obj.kind == "Service" else ():
         if key not in obj.spec.rest:  # defaulted on read, so not the client's
             new["spec"].pop(key, None)
     if obj.kind == "DaemonSet" and (
@@ -149,6 +149,7 @@ def update_managed_fields(call: RoutedRequest, obj: Any, found: KeyValue | None 
         merge_schema_of(call.route.row, version),
         format_time(call.now),
         subresource,
+        # The ``whole`` option is set for a custom kind without a status subresource.
         resets=release.tracks_subresources and not call.terms.whole,
     )
     return with_managed_fields(obj, freeze(after["metadata"].get("managedFields")))
@@ -180,14 +181,14 @@ def render_http_response(
             to_upstream_cause(each, call.route, call.release) for each in response.causes
         )
         return render_error_response(call.route, evolve(response, causes=causes))
-    row, version = call.route.row, call.route.api_version
+    kind_info, version = call.route.row, call.route.api_version
     body = render_frozen_object(
-        response.obj, response.resource_version, version, call.release, row.schema
+        response.obj, response.resource_version, version, call.release, kind_info.schema
     )
     if response.code == 201 and call.release.warns:
         warnings = (*warnings, *warnings_on_create(body))
     if call.body:
-        warnings = (*warnings, *unsupported_rule_warnings(row.schema, call.terms))
+        warnings = (*warnings, *unsupported_rule_warnings(kind_info.schema, call.terms))
     texts = (each.encode("unicode_escape").decode().replace('"', '\\"') for each in warnings)
     headers = {"Warning": ", ".join(f'299 - "{each}"' for each in texts)} if warnings else {}
     return HttpResponse(response.code, body, FrozenMap(headers))
@@ -218,10 +219,10 @@ def get_object(call: RoutedRequest) -> Subroutine:
 
 def list_objects(call: RoutedRequest) -> Subroutine:
     """Handle a GET of a collection."""
-    found = yield from fetch_list(call.route, parse_list_options(call.query, call.route))
-    if isinstance(found, HttpResponse):
-        return found
-    return HttpResponse(200, freeze(render_list(call.route, found, call.release)))
+    listing = yield from fetch_list(call.route, parse_list_options(call.query, call.route))
+    if isinstance(listing, HttpResponse):
+        return listing
+    return HttpResponse(200, freeze(render_list(call.route, listing, call.release)))
 
 
 def create_object(call: RoutedRequest) -> Subroutine:
@@ -229,9 +230,9 @@ def create_object(call: RoutedRequest) -> Subroutine:
     data = parse_json_body(call.body)
     obj, warnings = call.read(data, call.body)
     obj = ensure_request_namespace(obj, call.route)
-    missing = yield from check_namespace_exists(call.route.namespace)
-    if missing is not None:
-        return missing
+    namespace_error = yield from check_namespace_exists(call.route.namespace)
+    if namespace_error is not None:
+        return namespace_error
     request = Create(
         update_managed_fields(call, default_client_object(call.route.row.new(obj), is_new=True))
     )
@@ -318,7 +319,10 @@ def default_client_object(obj: Any, *, is_new: bool = False) -> Any:
 
 
 def update_target_object(call: RoutedRequest, make: DesiredObjectFunc) -> Subroutine:
-    """Update the request's target; return the response and the warnings about the result."""
+    """Update the request's target; return the response and the warnings about the result.
+
+    ``make`` computes the desired object from the stored one, and is called again on each retry.
+    """
     route, stored = call.route, []
 
     def made(found: KeyValue) -> DesiredObject | Response:
@@ -349,35 +353,36 @@ def replace_object(call: RoutedRequest) -> Subroutine:
     if route.subresource == "finalize" and not (data.get("spec") or {}).get("finalizers"):
         sent = evolve(sent, spec=evolve(sent.spec, finalizers=()))
 
-    def make(found: KeyValue) -> DesiredObject:
+    def desired_object(found: KeyValue) -> DesiredObject:
         return DesiredObject(
             update_managed_fields(call, sent, found),
             resource_version_in_body(data),
             sent.metadata.uid,
         )
 
-    response, more = yield from update_target_object(call, make)
+    response, update_warnings = yield from update_target_object(call, desired_object)
     if response.code == 404:
         return (yield from _replace_missing_object(call, obj))
-    return render_http_response(call, response, (*warnings, *more))
+    return render_http_response(call, response, (*warnings, *update_warnings))
 
 
 def _replace_missing_object(call: RoutedRequest, obj: KubeObject) -> Subroutine:
     """Handle a PUT of an object that does not exist."""
     route = call.route
-    early = route.row.kind == "Service" and call.release.looks_at_services_first
-    early = early and not route.subresource
-    is_compared = route.row.made_by_update or call.release.compares_with_nothing
-    if obj.metadata.uid and is_compared and not early:
-        why = f"it is not there, with uid {obj.metadata.uid} or any other"
+    # Older releases read the stored Service before the store's own checks, and answer 404.
+    is_service_precheck = route.row.kind == "Service" and call.release.looks_at_services_first
+    is_service_precheck = is_service_precheck and not route.subresource
+    checks_uid = route.row.made_by_update or call.release.compares_with_nothing
+    if obj.metadata.uid and checks_uid and not is_service_precheck:
+        explanation = f"it is not there, with uid {obj.metadata.uid} or any other"
         return render_error_response(
-            route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {why}")
+            route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {explanation}")
         )
-    if early or not route.row.made_by_update:
+    if is_service_precheck or not route.row.made_by_update:
         return render_error_response(route, Response(404, "NotFound"))
-    missing = yield from check_namespace_exists(route.namespace)
-    if missing is not None:
-        return missing
+    namespace_error = yield from check_namespace_exists(route.namespace)
+    if namespace_error is not None:
+        return namespace_error
     new = update_managed_fields(call, prepare_for_storage(route.row.new(obj)))
     return (yield from create_and_respond(call, Create(new)))
 
@@ -385,13 +390,13 @@ def _replace_missing_object(call: RoutedRequest, obj: KubeObject) -> Subroutine:
 def patch_object(call: RoutedRequest) -> Subroutine:
     """Handle a PATCH of an object or its status."""
     route, patch = call.route, parse_json_body(call.body)
-    row = route.row
+    kind_info = route.row
     warnings: list[str] = []
 
-    def make(found: KeyValue) -> DesiredObject | Response:
+    def desired_object(found: KeyValue) -> DesiredObject | Response:
         before = stored_object_json(found, call)
         after = apply_patch_by_type(
-            before, patch, call.content_type, struct_name_of_kind(row, route.api_version)
+            before, patch, call.content_type, struct_name_of_kind(kind_info, route.api_version)
         )
         if call.release.leaves_nulls and "strategic" in call.content_type:
             after = _restore_patch_nulls(before, after, patch)
@@ -404,8 +409,8 @@ def patch_object(call: RoutedRequest) -> Subroutine:
         )
         return DesiredObject(sent, resource_version_in_body(after))
 
-    response, more = yield from update_target_object(call, make)
-    return render_http_response(call, response, (*warnings, *more))
+    response, update_warnings = yield from update_target_object(call, desired_object)
+    return render_http_response(call, response, (*warnings, *update_warnings))
 
 
 def _restore_patch_nulls(before: Any, after: Any, patch: Any) -> Any:
@@ -434,29 +439,32 @@ def delete_object(call: RoutedRequest) -> Subroutine:
 
 
 def _delete_with_options(call: RoutedRequest, route: Route, options: DeleteOptions) -> Subroutine:
-    kind, row = route.row.name, route.row
+    kind, kind_info = route.row.name, route.row
     request = Delete(
         kind, route.key, options.uid, options.version, options.grace, options.propagation
     )
-    terms = evolve(call.terms, dry_run=options.dry_run)  # a body overrides the query
+    handler_options = evolve(call.terms, dry_run=options.dry_run)  # a body overrides the query
     if kind == Namespace.kind:
-        response = yield from delete_namespace(request, call.now, terms)
+        response = yield from delete_namespace(request, call.now, handler_options)
     elif kind == CustomResourceDefinition.kind:
-        response = yield from delete_crd(request, call.now, terms)
+        response = yield from delete_crd(request, call.now, handler_options)
     else:
-        response = yield from handle_delete(request, call.now, terms)
+        response = yield from handle_delete(request, call.now, handler_options)
     if not response.ok:
-        is_early = (
+        precondition_failed = (
             response.reason == "Conflict" and LOST_VERSION_CONFLICT_MESSAGE not in response.message
         )
         return render_error_response(
             route,
             response,
-            of_kind=is_early and kind not in (CustomResourceDefinition.kind, Namespace.kind),
+            of_kind=precondition_failed
+            and kind not in (CustomResourceDefinition.kind, Namespace.kind),
         )
-    is_service = kind == "Service" and call.release.looks_at_services_first
-    if is_service or (isinstance(response, RemovedResponse) and not row.returns_deleted):
-        details = {"name": route.name, "group": route.group, "kind": row.plural}
+    is_legacy_service = kind == "Service" and call.release.looks_at_services_first
+    if is_legacy_service or (
+        isinstance(response, RemovedResponse) and not kind_info.returns_deleted
+    ):
+        details = {"name": route.name, "group": route.group, "kind": kind_info.plural}
         details["uid"] = response.obj.metadata.uid
         return success_response(200, {key: value for key, value in details.items() if value})
     is_accepted = options.cascades and not isinstance(response, RemovedResponse)
@@ -467,18 +475,19 @@ def delete_collection(call: RoutedRequest) -> Subroutine:
     """Handle a DELETE of a collection: delete the objects one by one, each in its current state."""
     options = parse_delete_options(call.query, parse_json_body(call.body) if call.body else None)
     route = call.route
-    found = yield from fetch_list(route, parse_list_options(call.query, route))
-    if isinstance(found, HttpResponse):
-        return found
-    for kv in found.found:
+    listing = yield from fetch_list(route, parse_list_options(call.query, route))
+    if isinstance(listing, HttpResponse):
+        return listing
+    for kv in listing.found:
         metadata = kv.value.metadata
         item_route = evolve(route, name=metadata.name)
         response = yield from _delete_with_options(call, item_route, options)
         if not response.ok and response.code != 404:
             return response
+        # In older releases, each pod gets the grace period of the pod before it.
         if call.release.shares_grace and response.ok:
-            before = metadata.deletion_grace_period_seconds
-            if before is None or (before and options.grace is None):
-                given = response.body["metadata"].get("deletionGracePeriodSeconds")
-                options = evolve(options, grace=given)
-    return HttpResponse(200, freeze(render_list(route, found, call.release)))
+            old_grace = metadata.deletion_grace_period_seconds
+            if old_grace is None or (old_grace and options.grace is None):
+                new_grace = response.body["metadata"].get("deletionGracePeriodSeconds")
+                options = evolve(options, grace=new_grace)
+    return HttpResponse(200, freeze(render_list(route, listing, call.release)))

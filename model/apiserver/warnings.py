@@ -28,8 +28,8 @@ def warnings_on_create(obj: UntypedFields) -> Iterator[str]:
     path = _POD_TEMPLATE_PATHS.get(obj.get("kind", ""))
     if path is None:
         return
-    if obj["kind"] != "DaemonSet" and (why := dns_label_error(obj["metadata"]["name"])):
-        yield f"metadata.name: is used in pod hostnames, so it should be a DNS label: {why}"
+    if obj["kind"] != "DaemonSet" and (error := dns_label_error(obj["metadata"]["name"])):
+        yield f"metadata.name: is used in pod hostnames, so it should be a DNS label: {error}"
     yield from _pod_template_warnings(obj, path)
 
 
@@ -48,43 +48,51 @@ _NULL_SELECTOR_WARNING = "a missing labelSelector matches no pods"
 
 
 def _pod_template_warnings(obj: UntypedFields, path: tuple[str, ...]) -> Iterator[str]:
-    spec, at = nested_object(obj, *path, "spec"), ".".join((*path, "spec"))
+    spec, field_path = nested_object(obj, *path, "spec"), ".".join((*path, "spec"))
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
-        yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative value is treated as 1"
+        yield (
+            f"{field_path}.terminationGracePeriodSeconds: "
+            f"must be >= 0; a negative value is treated as 1"
+        )
     for label in nested_object(spec, "nodeSelector"):
         if label in _DEPRECATED_NODE_LABELS:
-            yield f"{at}.nodeSelector[{label}]: the label is deprecated"
+            yield f"{field_path}.nodeSelector[{label}]: the label is deprecated"
     for field, key in (("imagePullSecrets", "name"), ("hostAliases", "ip")):
         texts = [string_field(each, key) for _, each in enumerate_list_field(spec, field)]
-        for number, text in enumerate(texts):
-            if not text or text in texts[:number]:
-                yield f"{at}.{field}[{number}].{key}: is {'a duplicate' if text else 'empty'}"
-    for number, each in enumerate_list_field(spec, "topologySpreadConstraints"):
+        for index, text in enumerate(texts):
+            if not text or text in texts[:index]:
+                yield (
+                    f"{field_path}.{field}[{index}].{key}: is {'a duplicate' if text else 'empty'}"
+                )
+    for index, each in enumerate_list_field(spec, "topologySpreadConstraints"):
         if "labelSelector" not in each:
             yield (
-                f"{at}.topologySpreadConstraints[{number}].labelSelector: {_NULL_SELECTOR_WARNING}"
+                f"{field_path}.topologySpreadConstraints[{index}].labelSelector: "
+                f"{_NULL_SELECTOR_WARNING}"
             )
     for name in ("podAffinity", "podAntiAffinity"):
-        for key, *inner in (("required",), ("preferred", "podAffinityTerm")):
+        for key, *term_path in (("required",), ("preferred", "podAffinityTerm")):
             key += "DuringSchedulingIgnoredDuringExecution"
-            for number, each in enumerate_list_field(nested_object(spec, "affinity", name), key):
-                if "labelSelector" not in nested_object(each, *inner):
-                    term = ".".join((at, "affinity", name, f"{key}[{number}]", *inner))
+            for index, each in enumerate_list_field(nested_object(spec, "affinity", name), key):
+                if "labelSelector" not in nested_object(each, *term_path):
+                    term = ".".join((field_path, "affinity", name, f"{key}[{index}]", *term_path))
                     yield f"{term}.labelSelector: {_NULL_SELECTOR_WARNING}"
     for key in ("initContainers", "containers"):
-        for number, each in enumerate_list_field(spec, key):
+        for index, each in enumerate_list_field(spec, key):
             yield from _fractional_byte_warnings(
-                nested_object(each, "resources"), f"{at}.{key}[{number}].resources"
+                nested_object(each, "resources"), f"{field_path}.{key}[{index}].resources"
             )
-            yield from _shadowed_env_warnings(each.get("env", ()), f"{at}.{key}[{number}].env")
+            yield from _shadowed_env_warnings(
+                each.get("env", ()), f"{field_path}.{key}[{index}].env"
+            )
 
 
-def _fractional_byte_warnings(resources: UntypedFields, at: str) -> Iterator[str]:
+def _fractional_byte_warnings(resources: UntypedFields, field_path: str) -> Iterator[str]:
     """Warn about fractional byte quantities, such as ``100m`` instead of ``100M``."""
     for field in ("limits", "requests"):
         for name in ("memory", "ephemeral-storage"):
             if string_field(nested_object(resources, field), name).endswith("m"):
-                yield f"{at}.{field}[{name}]: expected a whole number of bytes"
+                yield f"{field_path}.{field}[{name}]: expected a whole number of bytes"
 
 
 def _shadowed_env_warnings(env: Sequence[UntypedFields], at: str) -> Iterator[str]:

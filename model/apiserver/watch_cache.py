@@ -129,7 +129,9 @@ class WatchCache:
     def is_too_old(self, stream: str, position: int) -> bool:
         """Return whether a watch of the stream cannot resume from this position (410 Gone)."""
         if stream == ALL_KINDS_STREAM:
-            return position < max((self.since, *(each.dropped for each in self._of_kinds())))
+            return position < max(
+                (self.since, *(each.dropped for each in self._per_kind_windows()))
+            )
         window = self.windows.get(stream)
         return position < (self.since if window is None else window.dropped)
 
@@ -138,7 +140,7 @@ class WatchCache:
         if stream == ALL_KINDS_STREAM:
             if position >= self.revision:
                 return None
-            found = [each.after(position) for each in self._of_kinds()]
+            found = [each.after(position) for each in self._per_kind_windows()]
             changes = [change for change in found if change is not None]
             if not changes or self.is_too_old(stream, position):
                 return None
@@ -156,27 +158,31 @@ class WatchCache:
     def behind(self, stream: str, position: int) -> int:
         """Return the number of changes that a watcher at this position has yet to receive."""
         if stream == ALL_KINDS_STREAM:
-            return sum(each.count_after(position) for each in self._of_kinds())
+            return sum(each.count_after(position) for each in self._per_kind_windows())
         window: EventWindow | None = self.windows.get(stream)
         return 0 if window is None else window.count_after(position)
 
     def pending(self, stream: str, position: int) -> tuple[WatchCacheEvent, ...]:
         """Return the changes that a watcher at this position has yet to receive, in order."""
         if stream == ALL_KINDS_STREAM:
-            found = [change for each in self._of_kinds() for change in each.changes_after(position)]
+            found = [
+                change
+                for each in self._per_kind_windows()
+                for change in each.changes_after(position)
+            ]
             return tuple(_to_all_kinds_event(change) for change in sorted(found, key=_version))
         window: EventWindow | None = self.windows.get(stream)
         return () if window is None else window.changes_after(position)
 
-    def _of_kinds(self) -> Iterator[EventWindow]:
+    def _per_kind_windows(self) -> Iterator[EventWindow]:
         """Return the per-kind windows, skipping the per-node ones, which repeat their changes."""
         return (window for stream, window in self.windows.items() if "@" not in stream)
 
     def some(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
         """Return the objects of a kind in one namespace, or in all for "", sorted by key."""
         objects: FrozenMap[str, CachedObject] = self.objects.get(kind, NO_OBJECTS)
-        start = f"{namespace}/" if namespace else ""
-        return tuple([each.obj for key, each in objects.items() if key.startswith(start)])
+        prefix = f"{namespace}/" if namespace else ""
+        return tuple([each.obj for key, each in objects.items() if key.startswith(prefix)])
 
     def list(self, stream: str) -> FrozenMap[str, CachedObject]:
         """Return the cached objects of the stream."""
@@ -215,16 +221,16 @@ def apply_etcd_event(cache: WatchCache, event: Event, capacity: int) -> WatchCac
     obj = event.current.value
     key, version = key_of(obj), event.revision
     deleted = event.kind == "delete"
-    of_kind: FrozenMap[str, CachedObject] = cache.objects.get(obj.kind, NO_OBJECTS)
-    before: CachedObject | None = of_kind.get(key)
-    of_kind = of_kind.discard(key) if deleted else of_kind.set(key, CachedObject(obj, version))
+    objects: FrozenMap[str, CachedObject] = cache.objects.get(obj.kind, NO_OBJECTS)
+    before: CachedObject | None = objects.get(key)
+    objects = objects.discard(key) if deleted else objects.set(key, CachedObject(obj, version))
     change = WatchCacheEvent(deleted, key, obj, version, None if before is None else before.obj)
     windows = cache.windows
     for stream in streams_for_object(obj):
         windows = windows.set(
             stream, _append_to_window(windows.get(stream), cache.since, change, capacity)
         )
-    return WatchCache(version, cache.since, cache.objects.set(obj.kind, of_kind), windows)
+    return WatchCache(version, cache.since, cache.objects.set(obj.kind, objects), windows)
 
 
 def _append_to_window(

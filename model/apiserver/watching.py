@@ -95,20 +95,23 @@ def open_watch(
         return failure_response(404, "the server could not find the requested resource")
     query = parse_query(request.query)
     try:
-        selecting = parse_query_selectors(query, route)
+        predicate = parse_query_selectors(query, route)
         version = parse_resource_version(query.get("resourceVersion", ""), "resourceVersion", 500)
-        wanted = parse_send_initial_events(query)
+        send_initial_events = parse_send_initial_events(query)
     except Unreadable as error:
         return failure_response(error.code, str(error))
     except Refused as error:
         return error.answer
-    begins = version == 0 if wanted is None else wanted
+    # Without sendInitialEvents, only a watch from resourceVersion 0 or unset gets them.
+    starts_with_list = version == 0 if send_initial_events is None else send_initial_events
     if cache.objects.get(route.row.name) and _is_conversion_failing(route, cache, admission):
         return failure_response(
             429, REINITIALIZING_MESSAGE, "TooManyRequests", {"retryAfterSeconds": 1}
         )
     bookmarks = bool_query_param(query, "allowWatchBookmarks")
-    return Watch(route, selecting, version or cache.revision, release, begins, bookmarks, admission)
+    return Watch(
+        route, predicate, version or cache.revision, release, starts_with_list, bookmarks, admission
+    )
 
 
 REINITIALIZING_MESSAGE = "storage is (re)initializing"
@@ -117,18 +120,18 @@ REINITIALIZING_MESSAGE = "storage is (re)initializing"
 
 def _is_conversion_failing(route: Route, cache: WatchCache, admission: Admission) -> bool:
     """Return whether conversion to the route's API version fails."""
-    row = route.row
+    kind_info = route.row
     definitions = cache.objects.get(CustomResourceDefinition.kind, NO_OBJECTS)
-    found = definitions.get(f"{row.plural}.{row.group}")
-    return found is not None and conversion_error(found.obj, row.version, admission) is not None
+    crd = definitions.get(f"{kind_info.plural}.{kind_info.group}")
+    return crd is not None and conversion_error(crd.obj, kind_info.version, admission) is not None
 
 
-def _run_against_cache(part: Subroutine, cache: WatchCache) -> Any:
+def _run_against_cache(subroutine: Subroutine, cache: WatchCache) -> Any:
     """Run a handler subroutine that reads only from the watch cache, and return its result."""
     result = None
     while True:
         try:
-            operation = part.send(result)
+            operation = subroutine.send(result)
         except StopIteration as end:
             return end.value
         assert isinstance(operation, GetFromCache)
@@ -142,13 +145,18 @@ def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEven
     """
     if watch.is_over:
         return watch, ()
-    advanced, events = _initial_events(watch, cache)
+    advanced, events = _advance_watch(watch, cache)
     if events and _is_conversion_failing(watch.route, cache, watch.admission):
         return evolve(watch, is_over=True), ()
     return advanced, events
 
 
-def _initial_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
+def _advance_watch(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
+    """Return the advanced watch and its events: the initial ones, or else the changes.
+
+    A position that is too new for the initial events, or too old for the changes, ends the watch
+    with an ERROR event.
+    """
     kind = watch.route.row.name
     if watch.begins:
         if error := check_version_not_too_large(watch.position, cache.revision):
@@ -165,13 +173,13 @@ def _initial_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[Watch
         message = f"too old resource version: {watch.position} ({cache.revision})"
         return _terminate_watch(watch, failure_response(410, message))
     window: EventWindow = cache.windows.get(kind, EventWindow())
-    found = tuple(
+    changes = tuple(
         event
         for change in window.changes_after(watch.position)
         if (event := _convert_to_watch_event(watch, change)) is not None
     )
     position = max(watch.position, cache.revision)
-    return (watch if position == watch.position else evolve(watch, position=position)), found
+    return (watch if position == watch.position else evolve(watch, position=position)), changes
 
 
 def _terminate_watch(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
@@ -180,9 +188,9 @@ def _terminate_watch(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[Wa
 
 def _predates_crd(watch: Watch, cache: WatchCache) -> bool:
     """Return whether the position predates the CRD, with which a custom kind's cache starts."""
-    row, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
+    kind_info, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
     return window is not None and any(
-        change.previous is None and change.key == f"{row.plural}.{row.group}"
+        change.previous is None and change.key == f"{kind_info.plural}.{kind_info.group}"
         for change in window.changes_after(watch.position)
     )
 

@@ -28,9 +28,9 @@ _JOB_ONLY_DEFAULTS = ("backoffLimit", "completionMode", "podReplacementPolicy", 
 
 def expand_to_wire_format(data: dict[str, Any], obj: Any, release: Release) -> None:
     """Modify the JSON data of a built-in object to match the output of a real API server."""
-    name = struct_name_of(data["apiVersion"], data["kind"])
-    if name is not None:
-        _fill_zero_values(data, name, release.writes_no_creation_time)
+    struct_name = struct_name_of(data["apiVersion"], data["kind"])
+    if struct_name is not None:
+        _fill_zero_values(data, struct_name, release.writes_no_creation_time)
     if obj.kind == "Job":
         data["spec"].setdefault("manualSelector", False)
     elif obj.kind == "Pod" and data["status"].get("podIP"):
@@ -40,6 +40,7 @@ def expand_to_wire_format(data: dict[str, Any], obj: Any, release: Release) -> N
         for key in _JOB_ONLY_DEFAULTS:
             if key not in obj.spec.job_template.spec.rest and job_spec.get(key) == defaults[key]:
                 del job_spec[key]
+    # Remove the fields that only later releases return.
     for kind, *path in release.untold:
         if kind == obj.kind:
             _remove_field(data, path)
@@ -56,39 +57,41 @@ def to_stored_form(obj: Any) -> Any:
         return obj
     template = obj.spec.job_template
     spec, encoded, defaults = template.spec, encode(template.spec), encode(JobSpec())
-    spelled = {
+    explicit_defaults = {
         key: defaults[key]
         for key in _JOB_ONLY_DEFAULTS
         if encoded.get(key, ABSENT) == defaults[key]
     }
-    template = evolve(template, spec=evolve(spec, rest=spec.rest.update(spelled)))
+    template = evolve(template, spec=evolve(spec, rest=spec.rest.update(explicit_defaults)))
     return evolve(obj, spec=evolve(obj.spec, job_template=template))
 
 
 def _sync_pod_ips(status: PodStatus) -> PodStatus:
     """Sync ``podIP``, which wins, with ``podIPs``; keep the list only if it adds information."""
-    first, *more = (each.get("ip", "") for each in status.rest["podIPs"])
-    if (first and not more) or status.pod_ip not in ("", first):
+    first, *others = (each.get("ip", "") for each in status.rest["podIPs"])
+    if (first and not others) or status.pod_ip not in ("", first):
         status = evolve(status, rest=status.rest.discard("podIPs"))
     return evolve(status, pod_ip=status.pod_ip or first)
 
 
 def _remove_field(data: dict[str, Any], path: list[str]) -> None:
     """Remove a field, and any parents that become empty."""
-    key, *below = path
-    if below and key in data:
-        _remove_field(data[key], below)
-    if not below or data.get(key) == {}:
+    key, *subpath = path
+    if subpath and key in data:
+        _remove_field(data[key], subpath)
+    if not subpath or data.get(key) == {}:
         data.pop(key, None)
 
 
 @cache
-def _nested_struct_fields(name: str) -> Mapping[str, str]:
+def _nested_struct_fields(struct_name: str) -> Mapping[str, str]:
     """Return the struct's fields that may contain unset values, each with its struct type."""
-    found = {key: field.type.removeprefix("[]") for key, field in struct_fields(name).items()}
+    field_types = {
+        key: field.type.removeprefix("[]") for key, field in struct_fields(struct_name).items()
+    }
     return {
         key: inner
-        for key, inner in found.items()
+        for key, inner in field_types.items()
         if "/" in inner and not inner.startswith("{}") and not inner.endswith("JSONSchemaProps")
         if inner == _OBJECT_META_TYPE
         or always_serialized_fields(inner)
@@ -96,16 +99,21 @@ def _nested_struct_fields(name: str) -> Mapping[str, str]:
     }
 
 
-def _fill_zero_values(data: Any, name: str, says_no_creation: bool) -> None:
-    for each in data if isinstance(data, list) else [data]:
-        for key, empty in always_serialized_fields(name).items():
-            if not each.get(key):
-                each[key] = deep_copy_json(empty)
-        if name == _OBJECT_META_TYPE and says_no_creation:
-            each.setdefault("creationTimestamp", None)
-        if "serviceAccountName" in each:
-            each["serviceAccount"] = each["serviceAccountName"]
-        for key, inner in _nested_struct_fields(name).items():
-            found = each.setdefault(key, {}) if inner == _OBJECT_META_TYPE else each.get(key)
-            if found is not None:
-                _fill_zero_values(found, inner, says_no_creation)
+def _fill_zero_values(data: Any, struct_name: str, null_creation_time: bool) -> None:
+    """Add the zero values that Go always serializes to a struct, or a list of structs.
+
+    Nested structs are filled too, and ``serviceAccountName`` is copied to its deprecated alias.
+    With ``null_creation_time``, metadata without a ``creationTimestamp`` gets a null one.
+    """
+    for struct in data if isinstance(data, list) else [data]:
+        for key, empty in always_serialized_fields(struct_name).items():
+            if not struct.get(key):
+                struct[key] = deep_copy_json(empty)
+        if struct_name == _OBJECT_META_TYPE and null_creation_time:
+            struct.setdefault("creationTimestamp", None)
+        if "serviceAccountName" in struct:
+            struct["serviceAccount"] = struct["serviceAccountName"]
+        for key, inner in _nested_struct_fields(struct_name).items():
+            nested = struct.setdefault(key, {}) if inner == _OBJECT_META_TYPE else struct.get(key)
+            if nested is not None:
+                _fill_zero_values(nested, inner, null_creation_time)

@@ -1,4 +1,9 @@
-"""The ``etcd`` model: clients that read, write and watch on servers replicated by Raft."""
+"""The ``etcd`` model: clients that read, write and watch on servers replicated by Raft.
+
+To *lift* a rule of the Raft group is to make it a rule of this model, which contains the group. A
+*fair round* is a fixed sequence of actions, without faults, that lets every component make
+progress.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +36,16 @@ def _get_raft_group(state: EtcdState) -> RaftGroup:
 
 
 def _apply_group_transition(
-    state: EtcdState, moved: Transition[RaftGroup]
+    state: EtcdState, transition: Transition[RaftGroup]
 ) -> Transition[EtcdState]:
-    return apply_raft_transition(state, moved)
+    return apply_raft_transition(state, transition)
 
 
-def _lift_raft_rule(row: Row[RaftGroup]) -> Row[EtcdState]:
+def _lift_raft_rule(rule: Row[RaftGroup]) -> Row[EtcdState]:
     return (
-        row.lift(_get_raft_group)
-        if isinstance(row, Schedule)
-        else row.lift(_get_raft_group, _apply_group_transition)
+        rule.lift(_get_raft_group)
+        if isinstance(rule, Schedule)
+        else rule.lift(_get_raft_group, _apply_group_transition)
     )
 
 
@@ -69,8 +74,8 @@ def etcd_recovery_round(state: EtcdState) -> tuple[Action, ...]:
             if watch.server and not state.is_open(name, watch_id):
                 actions.append(OpenWatch(name, state.group.ids[0], watch.prefix, watch_id))
             actions.append(FillStream(name, watch_id))
-            most = state.config.stream_capacity + 1
-            actions.extend(ReceiveWatch(name, watch_id) for _ in range(most))
+            max_receives = state.config.stream_capacity + 1
+            actions.extend(ReceiveWatch(name, watch_id) for _ in range(max_receives))
         oldest = oldest_pending_call(client)
         if oldest is not None and not _may_get_response(state, oldest):
             actions.append(GiveUp(name))
@@ -82,10 +87,11 @@ def _may_get_response(state: EtcdState, call: InFlightCall) -> bool:
     group = state.group
     members = newest_configuration(group).members()
     servers = [server for server_id, server in state.servers() if server_id in members]
-    waiting = [server.applied for server in servers if call.id in server.writes]
-    if waiting:  # a server does not apply the entries in a snapshot that it installs
+    applied_indexes = [server.applied for server in servers if call.id in server.writes]
+    if applied_indexes:  # a server does not apply the entries in a snapshot that it installs
         return any(
-            entry.data == call and (not entry.index or entry.index > min(waiting))
+            # An entry with index 0 is a proposal that no leader has appended yet.
+            entry.data == call and (not entry.index or entry.index > min(applied_indexes))
             for entry in _all_log_entries(group)
         )
     if any(call.id in server.reads for server in servers):

@@ -4,6 +4,10 @@ It runs the control plane code of ``kube`` with the store replaced by the server
 write is sent by the API server, proposed, replicated, applied and acknowledged in separate steps.
 Any step can fail, and the leader can change in between. Every behaviour of the smaller models is
 also possible here.
+
+A *program* is one running task of a process, such as a reconcile, and is identified by a number. A
+``Schedule`` is the rule of a compound action. A ``weight`` sets how often a random run picks the
+action. A ``why_not`` function returns the reason why an action is not enabled, or None.
 """
 
 from __future__ import annotations
@@ -174,26 +178,30 @@ def etcd_rules() -> Iterator[Row[FullState]]:
             yield rule.lift(_get_raft_group, weight=weight, prefix="raft")
         else:
             yield rule.lift(_get_raft_group, lift_raft_transition, weight=weight, prefix="raft")
-    for served in (*SERVER_RULES, FILL_STREAM_RULE, PROGRESS_RULE):
-        yield served.lift(_get_etcd_state, lift_etcd_transition)
+    for server_rule in (*SERVER_RULES, FILL_STREAM_RULE, PROGRESS_RULE):
+        yield server_rule.lift(_get_etcd_state, lift_etcd_transition)
     yield REPLICATE_SCHEDULE.lift(_get_etcd_state, weight=12)
     yield LATE_HEAL_SCHEDULE.lift(_get_etcd_state)
     yield STALLED_APPLY_SCHEDULE.lift(_get_etcd_state)
 
 
-def _apply_control_plane_step(state: FullState, moved: Transition[ControlPlane]) -> FullTransition:
+def _apply_control_plane_step(
+    state: FullState, transition: Transition[ControlPlane]
+) -> FullTransition:
     """Apply a control plane step, and abandon etcd requests that are no longer being handled."""
-    before, after = state.plane, moved.state
+    before, after = state.plane, transition.state
     if after.servers is before.servers and after.etcd is before.etcd:
-        return lift_cluster_transition(state, moved)
-    return lift_cluster_transition(state, cancel_unawaited_calls(moved.state, moved.observed))
+        return lift_cluster_transition(state, transition)
+    return lift_cluster_transition(
+        state, cancel_unawaited_calls(transition.state, transition.observed)
+    )
 
 
-def _lift_control_plane_rule(row: Row[ControlPlane]) -> Row[FullState]:
+def _lift_control_plane_rule(rule: Row[ControlPlane]) -> Row[FullState]:
     return (
-        row.lift(_get_control_plane)
-        if isinstance(row, Schedule)
-        else row.lift(_get_control_plane, _apply_control_plane_step)
+        rule.lift(_get_control_plane)
+        if isinstance(rule, Schedule)
+        else rule.lift(_get_control_plane, _apply_control_plane_step)
     )
 
 
@@ -267,7 +275,10 @@ PROGRAMS_AWAITING_ETCD = ProgramSelector(
 
 
 def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
-    """Return the rules that are specific to this model."""
+    """Return the rules that are specific to this model.
+
+    ``catch_up`` is the control plane's rule for ``CatchUp``, on which ``WorkOff`` builds.
+    """
 
     def processes(state: FullState) -> tuple[tuple[str, ...]]:
         return (state.plane.names,)
@@ -290,6 +301,7 @@ def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
             return f"member {action.member} is down"
         server = state.plane.servers[action.server]
         watches = server.cache is None or state.etcd.is_open(action.server, ETCD_WATCH_ID)
+        # A server that has no watch cache needs no open watch to count as connected.
         there = watches and action.member == server.member
         return f"the API server is already connected to member {action.member}" if there else None
 
@@ -312,8 +324,8 @@ def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
             Reboot,
             _reboot_etcd_member,
             lambda state: (state.etcd.group.ids,),
-            lambda state, it: CRASH_RULE.why_not(
-                state.etcd.group, raft.Crash(it.member, "nothing")
+            lambda state, action: CRASH_RULE.why_not(
+                state.etcd.group, raft.Crash(action.member, "nothing")
             ),
             weight=8,
             allowed=lambda state: state.config.reboots,
@@ -345,7 +357,7 @@ def full_recovery_round(state: FullState) -> tuple[Action, ...]:
     """
     etcd_actions: list[Action] = list(raft_recovery_round(state.etcd.group))
     etcd_actions.extend(background_actions(state.etcd))
-    waiting = [
+    timeouts = [
         TimeOutWrite(name, program_name_of(state.plane, name, number))
         for name in state.plane.processes
         for number in PROGRAMS_AWAITING_ETCD.numbers(state.plane, name)
@@ -368,7 +380,7 @@ def full_recovery_round(state: FullState) -> tuple[Action, ...]:
         *connecting,
         *restarting,
         Replicate(),
-        *waiting,
+        *timeouts,
         *plane_actions,
     )
 
@@ -385,12 +397,12 @@ def full_model(
     ``more``: additional control plane rules. ``begins``: the initial clock time. Raises
     ``ValueError`` if two controllers have the same name.
     """
-    cast = build_controller_registry(stock, extra)
-    rules = (*control_plane_rules(cast), *more)
+    registry = build_controller_registry(stock, extra)
+    rules = (*control_plane_rules(registry), *more)
     catch_up = next(rule for rule in rules if rule.action is CatchUp)
 
     def start(config: FullConfig) -> FullState:
-        state = initial_full_state(cast, config, begins)
+        state = initial_full_state(registry, config, begins)
         for _ in range(config.kube.warm_up):
             state = run_fair_round(model, state)
         return state
@@ -401,7 +413,7 @@ def full_model(
         start=start,
         rules=(
             *full_model_rules(catch_up),
-            *(_lift_control_plane_rule(row) for row in rules),
+            *(_lift_control_plane_rule(rule) for rule in rules),
             *etcd_rules(),
         ),
         components=(

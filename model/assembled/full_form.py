@@ -37,8 +37,9 @@ class _EtcdLinkState:
 def full_canonical_form(state: FullState) -> CanonicalForm:
     """Return the canonical form of the parts of the state that determine future fair rounds."""
     group, plane = state.etcd.group, state.plane
-    turn = of_group.lowest_active_term(group) % len(group.ids)
-    treatments = {
+    # Terms are normalized, but the election timeout of each member depends on this remainder.
+    term_remainder = of_group.lowest_active_term(group) % len(group.ids)
+    normalizers = {
         **of_group.normalizers_for(group),
         **of_plane.normalizers_for(plane),
         Revision: offset_normalizer(lowest_store_revision(state)),
@@ -47,14 +48,14 @@ def full_canonical_form(state: FullState) -> CanonicalForm:
         i: _trim_member_history(each) for i, each in of_group.trim_dead_state(group).members.items()
     }
     parts = (
-        turn,
+        term_remainder,
         FrozenMap(members),
         group.network,
         state.etcd.clients,
         _EtcdLinkState(Index(plane.applied), plane.sent),
         of_plane.relevant_state_fields(plane),
     )
-    return canonicalize(parts, treatments)
+    return canonicalize(parts, normalizers)
 
 
 def lowest_store_revision(state: FullState) -> int:
@@ -64,9 +65,9 @@ def lowest_store_revision(state: FullState) -> int:
     """
     stores = [state.plane.store]
     for member in state.etcd.group.members.values():
-        held = member.saved if member.memory is None else member.memory.state
-        assert isinstance(held, (Backend, Server))
-        stores.append(held.store)
+        member_state = member.saved if member.memory is None else member.memory.state
+        assert isinstance(member_state, (Backend, Server))
+        stores.append(member_state.store)
     return min(store.revision for store in stores)
 
 

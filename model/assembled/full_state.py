@@ -117,10 +117,11 @@ class FullState(ClusterQueries):
 def initial_full_state(
     cast: ControllerRegistry, config: FullConfig, begins: Moment = 0
 ) -> FullState:
-    """Return the initial state: all processes run, and etcd has the objects but no leader yet.
+    """Return the initial state: all processes run, and etcd has the objects but no leader.
 
-    Every member stores the configured objects. ``begins`` is the initial clock time. Raises
-    ``ValueError`` if the API server rejects an object.
+    Every member stores the configured objects. ``cast`` is the registry of the controllers to run,
+    and ``begins`` is the initial clock time. Raises ``ValueError`` if the API server rejects an
+    object.
     """
     plane = initial_control_plane(cast, config.kube, begins)
     etcd_config = EtcdConfig(

@@ -143,6 +143,7 @@ def build_controller_registry(
     ``ValueError`` if two controllers have the same name.
     """
     extra = tuple(extra)
+    # A controller is a scheduler if its initial memory, ``start``, is a SchedulerMemory.
     plugins = tuple(
         p for c in extra if isinstance(c.start, SchedulerMemory) for p in c.start.plugins
     )
@@ -165,8 +166,8 @@ def build_controller_registry(
         CLAIM_GARBAGE_COLLECTOR,
     )
     optional += HTTP_CLIENT_CONTROLLERS
-    on_request = [each for each in optional if each.name not in names]
-    return ControllerRegistry(always, on_request, kinds_created_by(extra), on_nodes)
+    if_configured = [each for each in optional if each.name not in names]
+    return ControllerRegistry(always, if_configured, kinds_created_by(extra), on_nodes)
 
 
 def _with_gc_for_extra_kinds(
@@ -193,10 +194,10 @@ def kube_model(
     ``begins``: the initial clock time. ``on_nodes``: the processes that run on each node besides
     the kubelet. Raises ``ValueError`` if two controllers have the same name.
     """
-    cast = build_controller_registry(stock, extra, on_nodes)
+    registry = build_controller_registry(stock, extra, on_nodes)
 
     def start(config: KubeConfig) -> ControlPlane:
-        plane = initial_control_plane(cast, config, begins)
+        plane = initial_control_plane(registry, config, begins)
         for _ in range(config.warm_up):
             plane = run_fair_round(model, plane)
         return plane
@@ -205,7 +206,7 @@ def kube_model(
         name="kube",
         config=KubeConfig,
         start=start,
-        rules=control_plane_rules(cast),
+        rules=control_plane_rules(registry),
         components=(Component("kube", lambda plane: plane),),
         recovery=recovery_round,
         shape=FormWithOutline(cluster_canonical_form, cluster_form_outline),

@@ -26,6 +26,7 @@ from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 
 
 def _operations_recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
+    """Return one fair round, without the exit of containers that are declared to hang."""
     hanging = {
         FinishContainer(key_of(pod))
         for pod in plane.objects(Pod.kind)
@@ -56,6 +57,7 @@ def operations_model(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
         model,
         name="operations",
         start=start,
+        # With the clock as the canonical form, states at different times never count as repeated.
         shape=lambda plane: plane.clock,
         recovery=_operations_recovery_round,
         components=(Component("operations", lambda plane: plane),),

@@ -36,7 +36,7 @@ def raft_recovery_round(group: RaftGroup) -> tuple[Action, ...]:
     """
     ids = tuple(group.members)
     links = tuple((source, target) for source in ids for target in ids if source != target)
-    arrivals = [Deliver(*link) for _ in range(group.network.capacity) for link in links]
+    deliveries = [Deliver(*link) for _ in range(group.network.capacity) for link in links]
     asynchronous = group.config.async_storage_writes
     writes = DISK_WRITES_PER_ROUND if asynchronous else 1
     disk_steps = [step for i in ids for step in (*(Sync(i),) * writes, HearDisk(i))]
@@ -46,7 +46,7 @@ def raft_recovery_round(group: RaftGroup) -> tuple[Action, ...]:
         *(ReportSnapshot(*link, lost=True) for link in links),
         *(Tick(i) for i in ids),
         *disk_steps,
-        *arrivals,
+        *deliveries,
         *disk_steps,
         *(Apply(i) for i in ids),
     )

@@ -41,13 +41,15 @@ INITIAL_CLOCK_TIME = 1_767_225_600
 """The initial clock time of a served cluster: 2026-01-01T00:00:00Z."""
 
 
-_FULL_STATUS_CONTROLLERS = {
+_SERVED_REPLACEMENTS = {
     each.name: each for each in (FULL_DEPLOYMENT_CONTROLLER, ALL_KINDS_GARBAGE_COLLECTOR)
 }
+"""The controllers that replace the default ones of the same name in a served cluster."""
+
 
 SERVED_CONTROLLERS: tuple[Controller, ...] = (
     *(
-        _FULL_STATUS_CONTROLLERS.get(each.name, each)
+        _SERVED_REPLACEMENTS.get(each.name, each)
         for each in DEFAULT_CONTROLLERS
         if each not in OPTIONAL_GARBAGE_COLLECTORS
     ),

@@ -80,13 +80,15 @@ def complete_cluster_config(
     if config.complete:
         return config
     config = with_namespaces(config)
-    off = disabled_feature_gates(feature_gates, config.release)
-    given = [without_gated_fields(each, off) for each in config.objects]
-    given = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in given]
-    namespaces = [each for each in given if isinstance(each, Namespace)]
-    present = {(each.kind, key_of(each)) for each in given}
+    disabled_gates = disabled_feature_gates(feature_gates, config.release)
+    objects = [without_gated_fields(each, disabled_gates) for each in config.objects]
+    objects = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in objects]
+    namespaces = [each for each in objects if isinstance(each, Namespace)]
+    present = {(each.kind, key_of(each)) for each in objects}
     built_in = _built_in_objects(config, namespaces, storage_class=storage_class)
-    added = () if config.controllers else (each.name for each in COMPLETE_CLUSTER_CONTROLLERS)
+    added_controllers = (
+        () if config.controllers else (each.name for each in COMPLETE_CLUSTER_CONTROLLERS)
+    )
     return evolve(
         config,
         complete=True,
@@ -95,9 +97,9 @@ def complete_cluster_config(
         objects=(
             *namespaces,
             *(each for each in built_in if (each.kind, key_of(each)) not in present),
-            *(each for each in given if not isinstance(each, Namespace)),
+            *(each for each in objects if not isinstance(each, Namespace)),
         ),
-        extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added))),
+        extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added_controllers))),
         schedulers=config.schedulers or (SchedulerConfig(),),
         flags=config.flags.set(PDB_CONDITIONS_FLAG, 1),
         watch_window=max(config.watch_window, WATCH_CACHE_CAPACITY),
@@ -114,14 +116,15 @@ def with_namespaces(config: KubeConfig) -> KubeConfig:
     return evolve(config, objects=(*added, *config.objects))
 
 
-def _as_registered_node(node: Node, number: int) -> Node:
+def _as_registered_node(node: Node, index: int) -> Node:
     """Return the node with the labels and addresses that its kubelet would register."""
     name, status = node.metadata.name, node.status
     labels = with_missing_defaults(
         node.metadata.labels, {**_PLATFORM_LABELS, "kubernetes.io/hostname": name}
     )
     labels = with_missing_defaults(labels, {f"beta.{key}": labels[key] for key in _PLATFORM_LABELS})
-    address = f"172.18.{(number + 2) // 256}.{(number + 2) % 256}"
+    # The first node gets 172.18.0.2.
+    address = f"172.18.{(index + 2) // 256}.{(index + 2) % 256}"
     addresses = [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}]
     status = evolve(
         status, rest=with_missing_defaults(status.rest, {"addresses": freeze(addresses)})
@@ -147,12 +150,12 @@ def _built_in_objects(
 def _kubernetes_service() -> Iterator[dict[str, Any]]:
     """Yield the Service of the API server, with its Endpoints and its EndpointSlice."""
 
-    def named(api_version: str, kind: str, labels: dict[str, str]) -> dict[str, Any]:
+    def skeleton(api_version: str, kind: str, labels: dict[str, str]) -> dict[str, Any]:
         metadata = {"name": "kubernetes", "namespace": "default", "labels": labels}
         return {"apiVersion": api_version, "kind": kind, "metadata": metadata}
 
     address, port = offset_to_ip(1, "IPv4"), {"name": "https", "port": 6443, "protocol": "TCP"}
-    yield named("v1", "Service", {"component": "apiserver", "provider": "kubernetes"}) | {
+    yield skeleton("v1", "Service", {"component": "apiserver", "provider": "kubernetes"}) | {
         "spec": {
             "clusterIP": address,
             "clusterIPs": [address],
@@ -161,10 +164,10 @@ def _kubernetes_service() -> Iterator[dict[str, Any]]:
             "ports": [port | {"port": 443, "targetPort": 6443}],
         }
     }
-    yield named("v1", "Endpoints", {SKIP_MIRROR_LABEL: "true"}) | {
+    yield skeleton("v1", "Endpoints", {SKIP_MIRROR_LABEL: "true"}) | {
         "subsets": [{"addresses": [{"ip": _API_SERVER_ADDRESS}], "ports": [port]}]
     }
-    yield named("discovery.k8s.io/v1", "EndpointSlice", {SERVICE_NAME_LABEL: "kubernetes"}) | {
+    yield skeleton("discovery.k8s.io/v1", "EndpointSlice", {SERVICE_NAME_LABEL: "kubernetes"}) | {
         "addressType": "IPv4",
         "endpoints": [{"addresses": [_API_SERVER_ADDRESS], "conditions": {"ready": True}}],
         "ports": [port],
@@ -178,8 +181,8 @@ def bootstrap_objects(kind: str) -> Iterator[dict[str, Any]]:
     """
     if kind == PriorityClass.kind:
         for name, value in SYSTEM_PRIORITIES.items():
-            head = {"apiVersion": "scheduling.k8s.io/v1", "kind": kind}
-            yield head | {"metadata": {"name": name}, "value": value}
+            type_meta = {"apiVersion": "scheduling.k8s.io/v1", "kind": kind}
+            yield type_meta | {"metadata": {"name": name}, "value": value}
         return
     from wavetank.model.apiserver.default_roles import default_rbac_objects  # slow to load
 

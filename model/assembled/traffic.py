@@ -40,10 +40,11 @@ def _service_request_actions(plane: ControlPlane) -> tuple[Action, ...]:
     Two nodes are used because each sees endpoint changes independently.
     """
     return tuple(
-        Ask(node, to, nth)
+        Ask(node, address, nth)
         for node in plane.nodes[:2]
-        for to in service_addresses(plane)
-        if to.count(".") == 1
+        for address in service_addresses(plane)
+        # A Service's address is name.namespace:port; that of a single pod has one more dot.
+        if address.count(".") == 1
         for nth in range(REQUESTS_PER_TARGET)
     )
 
@@ -53,17 +54,19 @@ def _traffic_recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
 
     Requests are sent both before and after the nodes see the resulting endpoint changes.
     """
-    quick = tuple(
+    prompt_catch_ups = tuple(
         CatchUp(name) for name in plane.names if not name.startswith(LAGGING_PROCESS_PREFIXES)
     )
-    late = tuple(CatchUp(name) for name in plane.names if name.startswith(LAGGING_PROCESS_PREFIXES))
-    late = (
+    lagging_catch_ups = tuple(
+        CatchUp(name) for name in plane.names if name.startswith(LAGGING_PROCESS_PREFIXES)
+    )
+    lagging_catch_ups = (
         CatchUp(ENDPOINT_SLICE_CONTROLLER.name),
-        *late,
+        *lagging_catch_ups,
     )  # also remove newly terminating endpoints
     requests, containers = _service_request_actions(plane), spontaneous_container_actions(plane)
-    work = (*quick, *containers, *quick, *containers)
-    return (PassTime(10), *work, *requests, *late, *requests)
+    control_plane_steps = (*prompt_catch_ups, *containers, *prompt_catch_ups, *containers)
+    return (PassTime(10), *control_plane_steps, *requests, *lagging_catch_ups, *requests)
 
 
 def traffic_model(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
@@ -82,6 +85,7 @@ def traffic_model(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
         name="traffic",
         start=memoize_last_call(model.start),
         rules=(*model.rules, *traffic_rules(), service_call_rule()),
+        # With the clock as the canonical form, states at different times never count as repeated.
         shape=lambda plane: plane.clock,
         components=(Component("traffic", lambda plane: plane),),
         recovery=_traffic_recovery_round,

@@ -171,17 +171,17 @@ def controller(
     is not a valid program.
     """
     reconciled, owned = kind_name_of(for_kind), tuple(map(kind_name_of, owns))
-    needed = tuple(map(kind_name_of, depends_on))
+    dependencies = tuple(map(kind_name_of, depends_on))
 
     def keys(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
         if event.kind == reconciled:
             return (event.key,)
         cached = view.cache(reconciled).objects
-        if event.kind in needed:
+        if event.kind in dependencies:
             return tuple(cached)
         owners = owner_keys_for_event(reconciled, event) if event.kind in owned else ()
         # The key of a cluster-scoped owner does not include its dependent's namespace.
         return tuple(name if (name := key.rpartition("/")[2]) in cached else key for key in owners)
 
-    kinds = tuple(dict.fromkeys((reconciled, *owned, *needed, *map(kind_name_of, watches))))
+    kinds = tuple(dict.fromkeys((reconciled, *owned, *dependencies, *map(kind_name_of, watches))))
     return Controller(ProcessName(name), kinds, program(reconcile), keys, reconciles=reconciled)

@@ -2,6 +2,8 @@
 
 Flags have the same names as in kube-controller-manager. A flag is listed here if a configuration
 may need a value other than the Kubernetes default, usually a smaller one.
+
+IDs such as T22 name known defects of Kubernetes, which ``docs/reference/bugs.md`` lists.
 """
 
 from __future__ import annotations
@@ -20,13 +22,23 @@ PDB_CONDITIONS_FLAG = "budget-conditions"
 """A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
 
 CRON_JOB_LOOKUP_FLAG = "cronjob-finds-existing-job"
-"""A flag of the model only. With 1, the CronJob controller has the fix of 1.37 for anomaly T22."""
+"""A model-only flag: with 1, the CronJob controller finds a Job that already exists.
+
+This is the fix of Kubernetes 1.37 for anomaly T22: after a lost response, a CronJob never records
+its Job as active.
+"""
 
 NO_TAINT_RETRY_FLAG = "cordon-taint-skips-retry"
-"""A flag of the model only. With 1, a failed update of the cordon taint is dropped (H20)."""
+"""A model-only flag: with 1, a failed update of the cordon taint is not retried.
+
+The taint then stays wrong until the Node next changes, as in Kubernetes (anomaly H20).
+"""
 
 COUNTED_DELETIONS_FLAG = "daemonset-counts-deletions"
-"""A flag of the model only. With 1, any terminating pod meets a DaemonSet's expectation (D22)."""
+"""A model-only flag: with 1, any terminating pod meets a DaemonSet's expectation.
+
+A deletion can then be counted twice, so that a rollout exceeds maxUnavailable (anomaly D22).
+"""
 
 FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {

@@ -61,16 +61,17 @@ class InformerCache(Mapping[str, CachedObject]):
     @classmethod
     def of(cls, objects: FrozenMap[ObjectKey, CachedObject]) -> InformerCache:
         """Build a cache and its indexes from these objects."""
-        found: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
+        # The indexes by controller, by node, by other owner and by selector, in this order.
+        indexes: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
         for key, cached in objects.items():
-            manager, node, others = _index_values(cached)
-            places = (manager,), (node,), others, (_selector_index_value(cached),)
-            for index, values in zip(found, places, strict=True):
+            owner_uid, node, others = _index_values(cached)
+            values_by_index = (owner_uid,), (node,), others, (_selector_index_value(cached),)
+            for index, values in zip(indexes, values_by_index, strict=True):
                 for value in values:
                     if value is not None:
                         index.setdefault(value, []).append(key)
         owners, nodes, other_owners, selectors = (
-            FrozenMap({value: tuple(keys) for value, keys in index.items()}) for index in found
+            FrozenMap({value: tuple(keys) for value, keys in index.items()}) for index in indexes
         )
         return cls(objects, owners, nodes, other_owners, None, selectors)
 
@@ -82,32 +83,33 @@ class InformerCache(Mapping[str, CachedObject]):
 
     def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> InformerCache:
         """Return the cache with a label index for these (namespace, selector) pairs."""
-        found: dict[str, list[str]] = {
+        keys_by_label: dict[str, list[str]] = {
             label: []
             for namespace, selector in selectors
             for label in _label_index_values(namespace, selector.match_labels if selector else {})
         }
-        for key, cached in self.objects.items() if found else ():
+        for key, cached in self.objects.items() if keys_by_label else ():
             for label in _object_label_index_values(cached):
-                if label in found:
-                    found[label].append(key)
-        labels = FrozenMap({label: tuple(keys) for label, keys in found.items()})
+                if label in keys_by_label:
+                    keys_by_label[label].append(key)
+        labels = FrozenMap({label: tuple(keys) for label, keys in keys_by_label.items()})
         return InformerCache(
             self.objects, self.owners, self.nodes, self.others, labels, self.selectors
         )
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
         """Return the objects in the namespace that match the selector, sorted by key."""
-        among, index = self.in_namespace(namespace), self.labels
+        candidates, index = self.in_namespace(namespace), self.labels
         if index is not None and selector is not None:
-            known = [
-                index[e]
-                for e in _label_index_values(namespace, selector.match_labels)
-                if e in index
+            key_lists = [
+                index[label]
+                for label in _label_index_values(namespace, selector.match_labels)
+                if label in index
             ]
-            known.sort(key=len)
-            among = self._found(known[0]) if known else among
-        return [obj for obj in among if matches(selector, obj.metadata.labels)]
+            # Scan only the objects that have the rarest of the indexed labels.
+            key_lists.sort(key=len)
+            candidates = self._found(key_lists[0]) if key_lists else candidates
+        return [obj for obj in candidates if matches(selector, obj.metadata.labels)]
 
     def selecting(self, namespace: str, labels: Mapping[str, str]) -> list[str]:
         """Return the keys of the namespace's PodDisruptionBudgets that select these labels."""
@@ -140,6 +142,7 @@ class InformerCache(Mapping[str, CachedObject]):
     ) -> InformerCache:
         owners, nodes, others, selectors = self.owners, self.nodes, self.others, self.selectors
         if not _has_same_index_values(old, new):
+            # Each is (owner UID, node name, UIDs of the other owners).
             old_values, new_values = _index_values(old), _index_values(new)
             owners = _move_index_key(owners, key, old_values[0], new_values[0])
             nodes = _move_index_key(nodes, key, old_values[1], new_values[1])
@@ -170,6 +173,7 @@ class InformerCache(Mapping[str, CachedObject]):
 
     def in_namespace(self, namespace: str) -> Iterator[Any]:
         """Iterate over the objects in this namespace, in key order."""
+        # "0" is the character after "/", so this range is all keys with the prefix.
         between = self.objects.items_between(f"{namespace}/", f"{namespace}0")
         return (cached.obj for _, cached in between)
 
@@ -220,17 +224,17 @@ def _index_values(cached: CachedObject | None) -> tuple[str | None, str | None, 
     obj = cached.obj
     owner = controller_of(obj)
     spec = getattr(obj, "spec", None)
-    manager: str | None = None
+    owner_uid: str | None = None
     if owner is not None:
-        manager = owner.uid
+        owner_uid = owner.uid
     elif obj.kind in _ADOPTABLE_KINDS:
-        manager = ORPHAN_INDEX_KEY
+        owner_uid = ORPHAN_INDEX_KEY
     elif obj.kind == _KIND_INDEXED_BY_SOLE_OWNER and obj.metadata.owner_references:
-        manager = obj.metadata.owner_references[0].uid
-    named, others = obj.metadata.owner_references, ()
-    if len(named) > 1 or (named and owner is None):
-        others = tuple(dict.fromkeys(each.uid for each in named if each.uid != manager))
-    return manager, getattr(spec, "node_name", None), others
+        owner_uid = obj.metadata.owner_references[0].uid
+    references, others = obj.metadata.owner_references, ()
+    if len(references) > 1 or (references and owner is None):
+        others = tuple(dict.fromkeys(each.uid for each in references if each.uid != owner_uid))
+    return owner_uid, getattr(spec, "node_name", None), others
 
 
 def _selector_index_value(cached: CachedObject | None) -> str | None:
@@ -255,13 +259,13 @@ def _has_same_index_values(old: CachedObject | None, new: CachedObject | None) -
     """Return whether an update certainly leaves the object's index values unchanged."""
     if old is None or new is None:
         return False
-    one, other = old.obj, new.obj
-    if one.metadata.owner_references is not other.metadata.owner_references:
+    old_obj, new_obj = old.obj, new.obj
+    if old_obj.metadata.owner_references is not new_obj.metadata.owner_references:
         return False
-    was, now = getattr(one, "spec", None), getattr(other, "spec", None)
-    return was is now or (
-        one.kind != _KIND_INDEXED_BY_SELECTOR
-        and getattr(was, "node_name", None) == getattr(now, "node_name", None)
+    old_spec, new_spec = getattr(old_obj, "spec", None), getattr(new_obj, "spec", None)
+    return old_spec is new_spec or (
+        old_obj.kind != _KIND_INDEXED_BY_SELECTOR
+        and getattr(old_spec, "node_name", None) == getattr(new_spec, "node_name", None)
     )
 
 
@@ -292,8 +296,8 @@ def _update_label_index(
 
 
 def _without_key(keys: tuple[str, ...], key: str) -> tuple[str, ...]:
-    at = bisect_left(keys, key)
-    return keys[:at] + keys[at + 1 :]
+    position = bisect_left(keys, key)
+    return keys[:position] + keys[position + 1 :]
 
 
 def _move_index_key(index: Index, key: str, old: str | None, new: str | None) -> Index:
@@ -305,6 +309,6 @@ def _move_index_key(index: Index, key: str, old: str | None, new: str | None) ->
         index = index.set(old, remaining) if remaining else index.discard(old)
     if new is not None:
         keys = index.get(new, ())
-        at = bisect_left(keys, key)
-        index = index.set(new, (*keys[:at], key, *keys[at:]))
+        position = bisect_left(keys, key)
+        index = index.set(new, (*keys[:position], key, *keys[position:]))
     return index

@@ -1,8 +1,8 @@
 """Leader election programs: acquire, renew and release the Lease.
 
-Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Each
-write carries the resourceVersion that it is based on, so one of two concurrent attempts is
-rejected. Time may pass between any two requests, so the clock is read after each response.
+Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Each write
+carries the resourceVersion that it is based on, so one of two concurrent attempts is rejected. Time
+may pass between any two requests, so the clock is read after each response.
 """
 
 from __future__ import annotations
@@ -57,14 +57,14 @@ def try_acquire_or_renew(candidacy: ElectionState) -> Program[Effect, Any, Elect
 
     A failed attempt does not extend the process's leadership.
     """
-    tried: int = yield ReadMonotonicClock()
+    attempt_start: int = yield ReadMonotonicClock()
     view: View = yield Look()
     if candidacy.record.holder_identity == candidacy.identity:  # fast path: probably unchanged
         renewed: Response = yield lease_update_request(
             candidacy, acquire_or_renew_record(candidacy, view.now)
         )
         if renewed.ok:
-            return (yield from _record_lease_write(candidacy, renewed, tried))
+            return (yield from _record_lease_write(candidacy, renewed, attempt_start))
     found: Response = yield Get(Lease.kind, f"{LEADER_LEASE_NAMESPACE}/{candidacy.component}")
     if found.ok:
         now: int = yield ReadMonotonicClock()
@@ -79,7 +79,11 @@ def try_acquire_or_renew(candidacy: ElectionState) -> Program[Effect, Any, Elect
         written = yield Create(build_lease(candidacy, acquire_or_renew_record(candidacy, view.now)))
     else:
         return candidacy
-    return (yield from _record_lease_write(candidacy, written, tried)) if written.ok else candidacy
+    return (
+        (yield from _record_lease_write(candidacy, written, attempt_start))
+        if written.ok
+        else candidacy
+    )
 
 
 def seconds_since_lease_change(candidacy: ElectionState) -> Program[Effect, Any, int]:
@@ -89,11 +93,11 @@ def seconds_since_lease_change(candidacy: ElectionState) -> Program[Effect, Any,
 
 
 def _record_lease_write(
-    candidacy: ElectionState, written: Response, tried: int
+    candidacy: ElectionState, written: Response, attempt_start: int
 ) -> Program[Effect, Any, ElectionState]:
     now: int = yield ReadMonotonicClock()
     version = written.resource_version
-    return with_written_record(candidacy, written.obj.spec, version, tried, now)
+    return with_written_record(candidacy, written.obj.spec, version, attempt_start, now)
 
 
 def lease_update_request(candidacy: ElectionState, record: LeaseSpec) -> Update:

@@ -1,11 +1,11 @@
 """Controller workers: take a key from the work queue and run its reconcile program.
 
 Models a controller's workers on client-go's work queue. A process is a value, and each function
-here is one of its steps; it sees only the inputs in :class:`ProcessEnvironment`. Local operations
-(reading memory or caches) complete immediately. An API request suspends the program: the caller
-takes it from :attr:`RunningProgram.request`, passes it to an API server (``sent``) and delivers the
-response (:func:`resume_with_response`). A finished program's result determines when its key is
-requeued.
+here is one of its steps; it sees only the inputs in :class:`ProcessEnvironment` (the parameter
+``around``). Local operations (reading memory or caches) complete immediately. An API request
+suspends the program: the caller takes it from :attr:`RunningProgram.request`, passes it to an API
+server (``sent``) and delivers the response (:func:`resume_with_response`). A finished program's
+result determines when its key is requeued.
 """
 
 from __future__ import annotations
@@ -216,14 +216,14 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     busy = sum(not each.beside for each in process.running.values())
     if busy >= controller.workers:
         return "all workers are waiting for API responses"
-    free = idle_queued_keys(process)
+    idle_keys = idle_queued_keys(process)
     if name:
         return (
             None
-            if any(str(key) == name for key in free)
+            if any(str(key) == name for key in idle_keys)
             else "that key is already being reconciled"
         )
-    return None if free else "that key is already being reconciled"
+    return None if idle_keys else "that key is already being reconciled"
 
 
 def reconcile_queued_key(
@@ -233,21 +233,23 @@ def reconcile_queued_key(
 
     An empty name means the oldest key that is not being reconciled.
     """
-    free = idle_queued_keys(process)
-    key = free[0]
+    idle_keys = idle_queued_keys(process)
+    key = idle_keys[0]
     if name and str(key) != name:
-        key = next(key for key in free if str(key) == name)
-    if controller.pop is not None and not name and len(free) > 1:
-        key = controller.pop(process.memory, around.view, free)
-    place = process.queue.index(key)
-    queue = process.queue[:place] + process.queue[place + 1 :]
+        key = next(key for key in idle_keys if str(key) == name)
+    if controller.pop is not None and not name and len(idle_keys) > 1:
+        key = controller.pop(process.memory, around.view, idle_keys)
+    index = process.queue.index(key)
+    queue = process.queue[:index] + process.queue[index + 1 :]
     process = evolve(process, queue=queue)
     if around.synced is not None and key in process.written:
-        missing = describe_unobserved_write(process.written, key, around.view.kinds, around.synced)
-        if missing:
-            late = Reconciled(STALE_CACHE_RETRY_SECONDS, f"skipped because {missing}")
-            process, ran = _finish_program(process, key, late, around.view.now)
-            return ProcessStepResult(process, around.machine, (ran,))
+        unobserved_write = describe_unobserved_write(
+            process.written, key, around.view.kinds, around.synced
+        )
+        if unobserved_write:
+            skipped = Reconciled(STALE_CACHE_RETRY_SECONDS, f"skipped because {unobserved_write}")
+            process, finished = _finish_program(process, key, skipped, around.view.now)
+            return ProcessStepResult(process, around.machine, (finished,))
         process = evolve(process, written=process.written.discard(key))
     began = ReconcileBegan(process.name, key, around.view, process.memory)
     return spawn_program(process, around, key, controller.reconcile, (around.view, key), (began,))
@@ -263,7 +265,10 @@ def spawn_program(
     *,
     beside: bool = False,
 ) -> ProcessStepResult:
-    """Start a program in the process, on behalf of this key."""
+    """Start a program in the process, on behalf of this key.
+
+    With ``beside``, it runs outside the work queue and occupies no worker.
+    """
     name = f"{function.__module__}:{function.__qualname__}"
     return _run_program(
         process, around, key, name, start_program(function, *arguments), observed, beside=beside
@@ -282,11 +287,11 @@ def resume_with_response(
     """Deliver a response to a program and run it until its next request or its end."""
     running = process.running[number]
     step: ProgramStep = resume_program(running.waiting, response)
-    seen = (Answered(process.name, running.waiting.asked, response),)
+    observed = (Answered(process.name, running.waiting.asked, response),)
     written = process.written
     if around.synced is not None:
-        kinds, asked = around.view.kinds, running.waiting.asked
-        written = record_write(written, running.key, kinds, asked, response, around.tracks)
+        kinds, request = around.view.kinds, running.waiting.asked
+        written = record_write(written, running.key, kinds, request, response, around.tracks)
     process = evolve(process, running=process.running.discard(number), written=written)
     return _run_program(
         process,
@@ -294,7 +299,7 @@ def resume_with_response(
         running.key,
         running.waiting.program,
         step,
-        seen,
+        observed,
         beside=running.beside,
         number=number,
         nth=running.nth,
@@ -304,7 +309,7 @@ def resume_with_response(
 
 def _run_program(
     process: Process,
-    around: ProcessEnvironment,
+    environment: ProcessEnvironment,
     key: Hashable,
     name: str,
     step: ProgramStep,
@@ -315,40 +320,49 @@ def _run_program(
     nth: int | None = None,
     response: Response | None = None,
 ) -> ProcessStepResult:
-    """Run a program until it sends a request or finishes, then start the programs it spawned."""
+    """Run a program until it sends a request or finishes, then start those it spawned.
+
+    - ``name``: the program's ``module:function``, for error messages.
+    - ``beside``: the program runs outside the work queue.
+    - ``number``, ``nth``: its key in ``Process.running`` and its ordinal among the programs for
+      ``key``; None for a new program.
+    - ``response``: the response that resumed it, if any.
+    """
     events = list(observed)
-    machine, view = around.machine, around.view
+    machine, view = environment.machine, environment.view
     spawned: list[Spawn] = []
-    count = 0
+    local_effects = 0
     while isinstance(step, SuspendedProgram):
-        ask = step.asked
-        if type(ask) in API_REQUEST_TYPES:
-            if isinstance(ask, _REQUESTS_WITH_OBJECT) and not hasattr(ask.obj, "metadata"):
+        effect = step.asked
+        if type(effect) in API_REQUEST_TYPES:
+            if isinstance(effect, _REQUESTS_WITH_OBJECT) and not hasattr(effect.obj, "metadata"):
                 raise NoProgram(
                     f"{suspension_location(step)}: yields "
-                    f"{ask!r:.80}, whose argument is not an API object; "
+                    f"{effect!r:.80}, whose argument is not an API object; "
                     "write, for example, Create(ConfigMap(ObjectMeta(name=...)))"
                 )
-            looked = _view_of_program(step, view)
-            first = number is None
-            events.append(Asked(process.name, key, ask, first, looked, process.memory))
-            which = _next_program_ordinal(process, key) if nth is None else nth
+            program_view = _view_of_program(step, view)
+            is_first_request = number is None
+            events.append(
+                Asked(process.name, key, effect, is_first_request, program_view, process.memory)
+            )
+            ordinal = _next_program_ordinal(process, key) if nth is None else nth
             process = _add_waiting_program(
-                process, number, RunningProgram(key, step, beside, nth=which)
+                process, number, RunningProgram(key, step, beside, nth=ordinal)
             )
             break
         reply: Any = None
-        match ask:
-            case _ if type(ask) in _MACHINE_COMMANDS:
+        match effect:
+            case _ if type(effect) in _MACHINE_COMMANDS:
                 if machine is None:
                     raise NoProgram(
                         f"{suspension_location(step)}: yields a "
                         f"machine command, but {process.name} does not "
                         "run on a node"
                     )
-                machine, happened = execute_command(machine, ask)
-                events.extend(happened)
-                reply = machine if isinstance(ask, InspectMachine) else None
+                machine, machine_events = execute_command(machine, effect)
+                events.extend(machine_events)
+                reply = machine if isinstance(effect, InspectMachine) else None
             case Recall():
                 reply = process.memory
             case Remember(memory):
@@ -372,15 +386,15 @@ def _run_program(
             case Enqueue(keys):
                 process = evolve(process, queue=enqueue(process.queue, keys))
             case Spawn():
-                spawned.append(ask)
+                spawned.append(effect)
             case _:
                 raise NoProgram(
-                    f"{suspension_location(step)}: yields {ask!r}, "
+                    f"{suspension_location(step)}: yields {effect!r}, "
                     f"which is not a request; a reconcile must "
                     "yield Create(...), Update(...), Delete(...) or Get(...)"
                 )
-        count += 1
-        if count > MAX_LOCAL_EFFECTS:
+        local_effects += 1
+        if local_effects > MAX_LOCAL_EFFECTS:
             raise NoProgram(
                 f"{suspension_location(step)}: yields more than "
                 f"{MAX_LOCAL_EFFECTS:,} times without an API request; "
@@ -398,22 +412,22 @@ def _run_program(
                 "None or a Reconciled whose requeue_after is an int (seconds) and whose note is "
                 "a str"
             )
-        process, ran = _finish_program(process, key, result, view.now)
-        events.append(ran)
-    stepped = ProcessStepResult(
+        process, finished = _finish_program(process, key, result, view.now)
+        events.append(finished)
+    outcome = ProcessStepResult(
         process, machine, tuple(map(OfElection, events) if key == LEADER_ELECTION_KEY else events)
     )
     for each in spawned:
-        stepped = spawn_program(
-            stepped.process,
-            ProcessEnvironment(view, stepped.machine),
+        outcome = spawn_program(
+            outcome.process,
+            ProcessEnvironment(view, outcome.machine),
             key,
             each.program,
             each.arguments,
-            stepped.observed,
+            outcome.observed,
             beside=True,
         )
-    return stepped
+    return outcome
 
 
 def _view_of_program(step: SuspendedProgram[Any, Any, Any], view: View) -> View:
@@ -446,22 +460,22 @@ def _finish_program(
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies."""
     result = result or _EMPTY_RESULT
-    again = result.requeue_after
-    requeue = None if result.is_muted else again
-    ran = ReconcileRan(process.name, key, result.note, requeue, result.is_rate_limited)
+    delay = result.requeue_after
+    requeue = None if result.is_muted else delay
+    finished = ReconcileRan(process.name, key, result.note, requeue, result.is_rate_limited)
     if result.is_muted != (key in process.muted):
         process = evolve(process, muted=process.muted ^ {key})
-    if again is None:
-        return process, ran
-    if again <= 0:
-        return evolve(process, queue=enqueue(process.queue, (key,))), ran
-    rest = (each for each in process.later if each[1] != key)
-    later = sorted((*rest, (now + again, key)), key=_timer_sort_key)
-    return evolve(process, later=tuple(later)), ran
+    if delay is None:
+        return process, finished
+    if delay <= 0:
+        return evolve(process, queue=enqueue(process.queue, (key,))), finished
+    other_timers = (each for each in process.later if each[1] != key)
+    timers = sorted((*other_timers, (now + delay, key)), key=_timer_sort_key)
+    return evolve(process, later=tuple(timers)), finished
 
 
-def _timer_sort_key(due: tuple[int, Hashable]) -> tuple[int, str]:
-    return due[0], str(due[1])
+def _timer_sort_key(timer: tuple[int, Hashable]) -> tuple[int, str]:
+    return timer[0], str(timer[1])
 
 
 def enqueue(queue: tuple[Hashable, ...], keys: Iterable[Hashable]) -> tuple[Hashable, ...]:

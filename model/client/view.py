@@ -27,8 +27,8 @@ Obj = TypeVar("Obj")
 EMPTY_CACHE = InformerCache()
 
 
-def _warn_deprecated(what: str) -> None:
-    message = f"{what} is deprecated; use View.get(kind, key)"
+def _warn_deprecated(usage: str) -> None:
+    message = f"{usage} is deprecated; use View.get(kind, key)"
     warnings.warn(message, DeprecationWarning, stacklevel=3)
 
 

@@ -88,44 +88,55 @@ def _with_synced_watch_cache(plane: ControlPlane) -> ControlPlane:
 def _send_http_request(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
     from wavetank.model.apiserver import http, watching  # slow to import
 
+    # Returns the new store, the new ID generator and the response.
     def handle(plane: ControlPlane, request: http.HttpRequest) -> tuple[Any, Any, Any]:
         assert cache is not None
         handler = start_program(http.serve_http, request, plane.clock, CURRENT_RELEASE, _ADMISSION)
         return run_to_completion(plane.store, cache, HandlerProgress(handler, plane.mint))
 
-    def read(plane: ControlPlane) -> FrozenJson:
-        response = handle(plane, http.HttpRequest("GET", sent.target))[2]
+    def get_target(plane: ControlPlane) -> FrozenJson:
+        response = handle(plane, http.HttpRequest("GET", configured.target))[2]
         return response.body if response.ok else None
 
     plane = _with_synced_watch_cache(
         evolve(plane, user_operations_left=plane.user_operations_left - 1)
     )
-    sent, cache = plane.config.requests[action.request], plane.server_of(KUBECTL).cache
+    configured, cache = plane.config.requests[action.request], plane.server_of(KUBECTL).cache
     assert cache is not None
-    old = read(plane)
-    body = to_canonical_json(thaw(old)) if sent.method == "PUT" and not sent.body else sent.body
-    path = sent.url.partition("?")[0]
+    old = get_target(plane)
+    body = (
+        to_canonical_json(thaw(old))
+        if configured.method == "PUT" and not configured.body
+        else configured.body
+    )
+    path = configured.url.partition("?")[0]
     request = http.HttpRequest(
-        sent.method, path, sent.query, MEDIA_TYPES[sent.type], body=body, user_agent="kubectl"
+        configured.method,
+        path,
+        configured.query,
+        MEDIA_TYPES[configured.type],
+        body=body,
+        user_agent="kubectl",
     )
     if http.is_watch(request):
         watch = watching.open_watch(request, cache)
         if not isinstance(watch, watching.Watch):
-            return Transition(plane, (Exchanged(sent, watch.code, watch.body, old, old),))
+            return Transition(plane, (Exchanged(configured, watch.code, watch.body, old, old),))
         events = watching.next_events(watch, cache)[1]
         stream = freeze([{"type": each.type, "object": each.object} for each in events])
-        return Transition(plane, (Exchanged(sent, 200, stream, old, old),))
-    if sent.query.endswith("&continue="):
+        return Transition(plane, (Exchanged(configured, 200, stream, old, old),))
+    # The request is for the second page, so list the first to get its continue token.
+    if configured.query.endswith("&continue="):
         token = nested_object(handle(plane, request)[2].body, "metadata").get("continue", "")
-        request = evolve(request, query=sent.query + token)
-    store, mint, response = handle(plane, request)
-    plane, writes = commit_store_write(evolve(plane, mint=mint), store, KUBECTL, request)
+        request = evolve(request, query=configured.query + token)
+    store, id_generator, response = handle(plane, request)
+    plane, writes = commit_store_write(evolve(plane, mint=id_generator), store, KUBECTL, request)
     exchange = Exchanged(
-        sent,
+        configured,
         response.code,
         response.body,
         old,
-        read(plane) if writes else old,
+        get_target(plane) if writes else old,
         response.headers.get("Warning", ""),
     )
     return Transition(_with_synced_watch_cache(plane), (*writes, exchange))
@@ -142,14 +153,15 @@ def _why_not_send_request(plane: ControlPlane, action: SendRequest) -> str | Non
     return "the API server is down" if plane.server_of(KUBECTL).cache is None else None
 
 
-def _request_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+def _request_choices(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+    """Return the values that each field of a ``SendRequest`` can take."""
     requests = plane.config.requests
     return range(len(requests)), UnboundedDomain(lambda index: (requests[index].summary(),))
 
 
 def configured_requests(plane: ControlPlane) -> Iterator[Action]:
     """Yield the action for each configured request, in order."""
-    return (SendRequest(at, each.summary()) for at, each in enumerate(plane.config.requests))
+    return (SendRequest(index, each.summary()) for index, each in enumerate(plane.config.requests))
 
 
 def _are_requests_enabled(plane: ControlPlane) -> bool:
@@ -163,7 +175,7 @@ def _are_requests_enabled(plane: ControlPlane) -> bool:
 REQUEST_RULE = Rule(
     SendRequest,
     _send_http_request,
-    _request_domains,
+    _request_choices,
     _why_not_send_request,
     candidates=configured_requests,
     allowed=_are_requests_enabled,

@@ -70,7 +70,7 @@ EXCLUDED_FIELDS = (
 )
 """Fields of the control plane that are excluded from its form.
 
-Recovery neither changes nor consumes them, except the clock, to which all times are made
+The recovery phase neither changes nor consumes them, except the clock, to which all times are made
 relative. The ``full`` model adds the relevant state of a replicated etcd.
 """
 
@@ -91,19 +91,19 @@ def cluster_form_outline(plane: ControlPlane) -> Hashable:
 
 def normalizers_for(plane: ControlPlane) -> dict[Any, Normalizer]:
     """Return how the canonical form normalizes each type of value in the control plane."""
-    waited = max((MAX_RELEVANT_AGE_SECONDS, *distinct_values_of_type(plane.store.keys, Seconds)))
-    steady = max((0, *distinct_values_of_type(plane.store.keys, Steady)))
+    max_age = max((MAX_RELEVANT_AGE_SECONDS, *distinct_values_of_type(plane.store.keys, Seconds)))
+    max_stable_age = max((0, *distinct_values_of_type(plane.store.keys, Steady)))
     if plane.objects("HorizontalPodAutoscaler"):
-        steady = max(
-            steady, CPU_SAMPLE_WINDOW
+        max_stable_age = max(
+            max_stable_age, CPU_SAMPLE_WINDOW
         )  # the autoscaler ignores a pod that has just become ready
     return {
         Revision: number_by_rank,
         Version: ignore_values,
         Generation: number_by_rank,
         Stamp: number_by_rank,
-        Moment: offset_normalizer(plane.clock - waited, zero_is_none=False),
-        Since: _nonzero_offset_normalizer(plane.clock - steady),
+        Moment: offset_normalizer(plane.clock - max_age, zero_is_none=False),
+        Since: _nonzero_offset_normalizer(plane.clock - max_stable_age),
         Mark: number_by_occurrence,
         Unread: ignore_values,
         Words: ignore_values,
@@ -113,9 +113,7 @@ def normalizers_for(plane: ControlPlane) -> dict[Any, Normalizer]:
 
 
 def relevant_state_fields(plane: ControlPlane) -> tuple[Any, ...]:
-    """Return the fields of the control plane that determine fair rounds, reduced to what
-    matters.
-    """
+    """Return the control plane's fields that determine fair rounds, trimmed of history."""
     plane = evolve(
         plane,
         store=_trimmed_store(plane),
@@ -129,11 +127,11 @@ def relevant_state_fields(plane: ControlPlane) -> tuple[Any, ...]:
 def _trimmed_store(plane: ControlPlane) -> Store:
     """Return the store with only the history that some API server has yet to receive."""
     caches = [server.cache for server in plane.servers.values()]
-    read = min((cache.revision for cache in caches if cache is not None), default=0)
+    oldest_revision = min((cache.revision for cache in caches if cache is not None), default=0)
     store = plane.store
-    if read >= store.revision:
+    if oldest_revision >= store.revision:
         return evolve(store, history=type(store.history)(), compact_revision=0)
-    return evolve(store, history=type(store.history)(store.events_after(read)))
+    return evolve(store, history=type(store.history)(store.events_after(oldest_revision)))
 
 
 def _trimmed_api_servers(plane: ControlPlane) -> Any:
@@ -144,15 +142,16 @@ def _trimmed_api_servers(plane: ControlPlane) -> Any:
     servers = {}
     for name, server in plane.servers.items():
         cache = server.cache
+        # The ID of an etcd call does not matter, only whether one is pending.
         handling = {
-            whose: evolve(each, call="w" if each.call else "")
-            for whose, each in server.handling.items()
+            request_id: evolve(each, call="w" if each.call else "")
+            for request_id, each in server.handling.items()
         }
         server = evolve(server, handling=FrozenMap(handling), listing="l" if server.listing else "")
         if cache is not None:
             pending: dict[str, tuple[WatchCacheEvent, ...]] = {}
-            for stream, watching in plane.informers.items():
-                for process, informer in watching.items():
+            for stream, informers in plane.informers.items():
+                for process, informer in informers.items():
                     is_served = plane.connections[process] == name
                     if not is_served or plane.next_change(process, stream) is None:
                         continue
@@ -171,18 +170,18 @@ def _normalized_informers(plane: ControlPlane) -> Any:
 
     def canonical_informer(informer: Informer, process: ProcessName, stream: str) -> Informer:
         cache = plane.cache_for(process)
-        watches = plane.is_watching(process, stream)
+        is_watching = plane.is_watching(process, stream)
         position = informer.position
-        if cache is not None and watches and plane.next_change(process, stream) is None:
+        if cache is not None and is_watching and plane.next_change(process, stream) is None:
             position = cache.revision
-        return Informer(informer.objects, position, watches)
+        return Informer(informer.objects, position, is_watching)
 
     return FrozenMap(
         {
             stream: FrozenMap(
-                {name: canonical_informer(each, name, stream) for name, each in watching.items()}
+                {name: canonical_informer(each, name, stream) for name, each in informers.items()}
             )
-            for stream, watching in plane.informers.items()
+            for stream, informers in plane.informers.items()
         }
     )
 
@@ -196,35 +195,42 @@ def behave_identically(one: ControlPlane, two: ControlPlane) -> bool:
 
 
 def _nonzero_offset_normalizer(base: int) -> Normalizer:
-    """Return a treatment that counts from ``base`` but keeps 0, which also means unknown,
-    distinct.
-    """
-    counted = offset_normalizer(base, zero_is_none=False)
+    """Return a normalizer that counts from ``base``, but keeps 0 distinct.
 
-    def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-        offsets = counted(values)
+    The value 0 also means unknown.
+    """
+    to_offsets = offset_normalizer(base, zero_is_none=False)
+
+    def normalize(values: Sequence[Any]) -> Mapping[Any, Hashable]:
+        offsets = to_offsets(values)
         return {value: offsets[value] if value else ("none", offsets[value]) for value in values}
 
-    return treat
+    return normalize
 
 
 def generated_id_normalizer(mint: IdGenerator) -> Normalizer:
-    """Return a treatment for strings that replaces UIDs and generated names by their rank."""
+    """Return a normalizer for strings that replaces UIDs and generated names by their rank.
+
+    ``mint`` is the generator that issued them, and gives the name prefixes.
+    """
     prefixes = "|".join(sorted(map(re.escape, ("uid-", *mint.names)), key=len, reverse=True))
+    # A prefix and its counter, delimited by slashes, spaces or the ends of the string.
     serial = re.compile(rf"(?<![^/ ])({prefixes})(\d+)(?![^/ ])")
 
-    def treat(texts: Sequence[Any]) -> Mapping[Any, Hashable]:
+    def normalize(texts: Sequence[Any]) -> Mapping[Any, Hashable]:
         serials = {text: serial.findall(text) for text in texts}
-        given = {prefix + number: prefix for found in serials.values() for prefix, number in found}
-        rank: dict[str, str] = {}
-        used: dict[str, int] = {}
-        for name in sorted(given):
-            prefix = given[name]
-            used[prefix] = used.get(prefix, 0) + 1
-            rank[name] = f"{prefix}#{used[prefix]}"
+        prefix_by_name = {
+            prefix + number: prefix for found in serials.values() for prefix, number in found
+        }
+        ranked_names: dict[str, str] = {}
+        count_by_prefix: dict[str, int] = {}
+        for name in sorted(prefix_by_name):
+            prefix = prefix_by_name[name]
+            count_by_prefix[prefix] = count_by_prefix.get(prefix, 0) + 1
+            ranked_names[name] = f"{prefix}#{count_by_prefix[prefix]}"
         return {
-            text: serial.sub(lambda found: rank[found[0]], text) if found else text
+            text: serial.sub(lambda found: ranked_names[found[0]], text) if found else text
             for text, found in serials.items()
         }
 
-    return treat
+    return normalize

@@ -86,7 +86,10 @@ NO_INITIAL_EVENTS_FAULT = "unstreamed"
 _MAX_WEBHOOK_REPLIES_SHOWN = 4
 
 WEBHOOK_TRIAL = "trial"
-"""In place of a fault: the request has no effect, and only finds the next real webhook to call."""
+"""The ``fault`` of a trial request, which only finds the next real webhook to call.
+
+It is not a fault: the request has no effect.
+"""
 
 
 @frozen
@@ -117,14 +120,16 @@ class Call(Action):
     webhooks: tuple[WebhookReply, ...] | None = None
 
     def sentence(self) -> str:
-        to = f" to {self.server}" if self.server else ""
-        to += f" as {self.user.name}" if self.user else ""
-        wrong = f" (injected fault: {self.fault})" if self.fault in FAULT_RESPONSES else ""
-        late = " (response delayed)" if self.fault == SLOW_RESPONSE_FAULT else ""
+        target = f" to {self.server}" if self.server else ""
+        target += f" as {self.user.name}" if self.user else ""
+        fault_note = f" (injected fault: {self.fault})" if self.fault in FAULT_RESPONSES else ""
+        delay_note = " (response delayed)" if self.fault == SLOW_RESPONSE_FAULT else ""
         hooks = "".join(
             f"; {each.sentence()}" for each in (self.webhooks or ())[:_MAX_WEBHOOK_REPLIES_SHOWN]
         )
-        return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}{hooks}"
+        return (
+            f"{self.client} sends {self.method} {self.path}{target}{fault_note}{delay_note}{hooks}"
+        )
 
     @property
     def request(self) -> HttpRequest:
@@ -133,8 +138,8 @@ class Call(Action):
         if self.fault == NO_INITIAL_EVENTS_FAULT:
             dropped = ("sendInitialEvents=", "resourceVersionMatch=", "allowWatchBookmarks=")
             query = "&".join(each for each in query.split("&") if not each.startswith(dropped))
-        is_named = "fieldManager=" in query or "apply-patch" in self.content_type
-        if self.method != "GET" and not is_named:
+        has_manager = "fieldManager=" in query or "apply-patch" in self.content_type
+        if self.method != "GET" and not has_manager:
             query += f"{'&' if query else ''}fieldManager={quote(self.client)}"
         return HttpRequest(
             self.method, path, query, self.content_type, self.accept, self.body, user=self.user
@@ -244,7 +249,7 @@ def _noop_client_reconcile(view: View, key: str) -> Reconciling:
 EXTERNAL_CLIENTS_CONTROLLER = Controller(
     CLIENTS_PROCESS, (), _noop_client_reconcile, start=FrozenMap()
 )
-"""The controller for the external clients' process in a ``ControllerRegistry``."""
+"""The controller that represents the external clients in a ``ControllerRegistry``."""
 
 
 def open_client_watches(plane: ControlPlane) -> FrozenMap[str, ClientWatch]:
@@ -271,8 +276,8 @@ def has_pending_watch_events(plane: ControlPlane, name: str) -> bool:
         return False
     if watch.begins or watch.position >= cache.revision:
         return watch.begins
-    further, events = next_events(watch, cache)
-    return bool(events) or further.is_over
+    advanced, events = next_events(watch, cache)
+    return bool(events) or advanced.is_over
 
 
 def _with_watches(plane: ControlPlane, watches: FrozenMap[str, ClientWatch]) -> ControlPlane:
@@ -314,16 +319,16 @@ def _handle_client_request(
         return _register_watch(plane, action, watch)
     if plane.etcd is not None:
         return _start_replicated_request(plane, action, admission)
-    begun = HandlerProgress(
+    progress = HandlerProgress(
         start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
         plane.mint,
     )
-    store, mint, response = run_to_completion(plane.store, cache, begun)
-    plane, seen = commit_store_write(plane, store, action.client, request)
-    if mint is not plane.mint:
-        plane = evolve(plane, mint=mint)
+    store, id_generator, response = run_to_completion(plane.store, cache, progress)
+    plane, observations = commit_store_write(plane, store, action.client, request)
+    if id_generator is not plane.mint:
+        plane = evolve(plane, mint=id_generator)
     delivered = FAULT_RESPONSES.get(action.fault, response)
-    return Transition(plane, (*seen, Responded(request, delivered)))
+    return Transition(plane, (*observations, Responded(request, delivered)))
 
 
 @program
@@ -336,8 +341,9 @@ def _authorize_watch(request: HttpRequest) -> Subroutine:
 def _await_client_response(
     request: HttpRequest, fault: str
 ) -> Program[HttpRequest, Any, Reconciled]:
-    """Wait for the response to a client's request. If ``fault`` has an error, report that
-    instead.
+    """Wait for the response to a client's request, and report it as an observation.
+
+    If ``fault`` has an error response, report that instead.
     """
     answer: HttpResponse | Response = yield request
     if isinstance(answer, Response):
@@ -360,11 +366,11 @@ def _start_replicated_request(
     waiting: Any = start_program(_await_client_response, request, action.fault)
     running = RunningProgram(f"{action.client} {number}", waiting, beside=True)
     process = evolve(process, running=process.running.set(number, running))
-    begun = HandlerProgress(
+    progress = HandlerProgress(
         start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
         plane.mint,
     )
-    return send_etcd_request(with_process(plane, process), CLIENTS_PROCESS, number, begun)
+    return send_etcd_request(with_process(plane, process), CLIENTS_PROCESS, number, progress)
 
 
 def _register_watch(
@@ -401,9 +407,9 @@ def _why_not_use_watch(plane: ControlPlane, action: OfWatch) -> str | None:
 
 
 def _why_not_deliver(plane: ControlPlane, action: Deliver) -> str | None:
-    why = _why_not_use_watch(plane, action)
-    if why is not None:
-        return why
+    reason = _why_not_use_watch(plane, action)
+    if reason is not None:
+        return reason
     return (
         None if has_pending_watch_events(plane, action.watch) else "the watch has no pending events"
     )
@@ -430,9 +436,9 @@ def _with_advanced_watch(plane: ControlPlane, name: str, watch: Watch) -> Contro
 
 
 def _why_not_bookmark(plane: ControlPlane, action: Bookmark) -> str | None:
-    why = _why_not_use_watch(plane, action)
-    if why is not None:
-        return why
+    reason = _why_not_use_watch(plane, action)
+    if reason is not None:
+        return reason
     opened = open_client_watches(plane)[action.watch]
     watch = opened.watch
     if not watch.bookmarks or watch.is_over or _server_watch_cache(plane, opened.server) is None:
@@ -466,21 +472,22 @@ def client_rules(admission: Admission = DEFAULT_ADMISSION) -> tuple[Rule[Control
     ``admission`` is the admission control applied to their writes, unless the state has its own.
     """
 
-    def called(plane: ControlPlane, action: Call) -> ClusterTransition:
+    def handle_call(plane: ControlPlane, action: Call) -> ClusterTransition:
         return _handle_client_request(plane, action, plane.admission or admission)
 
-    def nobodys(fields: int) -> tuple[Sequence[str], ...]:
-        return ((),) * fields
+    # One empty domain per field of the action, so that no driver generates it.
+    def empty_domains(field_count: int) -> tuple[Sequence[str], ...]:
+        return ((),) * field_count
 
     return (
-        Rule(Call, called, lambda plane: nobodys(10), _why_not_client_request),
+        Rule(Call, handle_call, lambda plane: empty_domains(10), _why_not_client_request),
         Rule(
             Deliver,
             _deliver_watch_events,
-            lambda plane: nobodys(2),
+            lambda plane: empty_domains(2),
             _why_not_deliver,
             name="deliver_events",
         ),
-        Rule(Bookmark, _send_bookmark, lambda plane: nobodys(1), _why_not_bookmark),
-        Rule(HangUp, _close_client_watch, lambda plane: nobodys(1), _why_not_use_watch),
+        Rule(Bookmark, _send_bookmark, lambda plane: empty_domains(1), _why_not_bookmark),
+        Rule(HangUp, _close_client_watch, lambda plane: empty_domains(1), _why_not_use_watch),
     )

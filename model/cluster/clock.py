@@ -58,18 +58,16 @@ class PassUntilDue(Action):
 
 
 def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
-    """Return the distinct delays in seconds until the pending timers are due, in ascending
-    order.
-    """
-    waits = {when - plane.clock for when in next_attempt_times(plane)}
-    waits |= {
+    """Return the distinct delays in seconds until the pending timers are due, sorted."""
+    delays = {when - plane.clock for when in next_attempt_times(plane)}
+    delays |= {
         when - process.skew - plane.clock
         for process in plane.processes.values()
         for when, _ in process.later
     }
     if plane.config.behaviours:
-        waits |= set(_container_exit_delays(plane))
-    return tuple(sorted(wait for wait in waits if wait > 0))
+        delays |= set(_container_exit_delays(plane))
+    return tuple(sorted(wait for wait in delays if wait > 0))
 
 
 def _container_exit_delays(plane: ControlPlane) -> Iterator[int]:
@@ -83,13 +81,16 @@ def _container_exit_delays(plane: ControlPlane) -> Iterator[int]:
 def advance_clock(
     cast: ControllerRegistry, plane: ControlPlane, seconds: int
 ) -> Transition[ControlPlane]:
-    """Return the control plane ``seconds`` later."""
+    """Return the control plane ``seconds`` later, with its due timers fired.
+
+    Leaders whose renew deadline has passed exit. ``cast`` gives the controller of each process.
+    """
     return terminate_expired_leaders(
         cast, fire_due_timers(evolve(plane, clock=plane.clock + seconds))
     )
 
 
-def _time_step_domains(plane: ControlPlane) -> tuple[tuple[int, ...]]:
+def _time_step_choices(plane: ControlPlane) -> tuple[tuple[int, ...]]:
     return (TIME_STEPS if plane.config.controller_replicas == 1 else LEADER_ELECTION_TIME_STEPS,)
 
 
@@ -100,10 +101,10 @@ def _why_not_pass_time(plane: ControlPlane, action: PassTime) -> str | None:
 
 
 def _why_not_advance_to_timer(plane: ControlPlane, action: PassUntilDue) -> str | None:
-    timers = len(pending_timer_delays(plane))
-    if action.step < timers:
+    timer_count = len(pending_timer_delays(plane))
+    if action.step < timer_count:
         return None
-    return "not enough timers are pending" if timers else "no timer is pending"
+    return "not enough timers are pending" if timer_count else "no timer is pending"
 
 
 def clock_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
@@ -112,7 +113,7 @@ def clock_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
         Rule(
             PassTime,
             lambda plane, action: advance_clock(cast, plane, action.seconds),
-            _time_step_domains,
+            _time_step_choices,
             _why_not_pass_time,
             weight=2,
         ),

@@ -108,20 +108,20 @@ class _ListCache:
 
     def objects_under(self, keys: FrozenMap[str, KeyValue], prefix: str) -> tuple[Any, ...]:
         """Return the stored objects under a prefix."""
-        last_keys, listed = self._last
+        last_keys, by_prefix = self._last
         if keys is not last_keys:
             changed = keys.keys_changed(last_keys)
-            listed = {} if changed is None else listed.copy()
+            by_prefix = {} if changed is None else by_prefix.copy()
             for key in changed or ():
-                for stale in [*filter(key.startswith, listed)]:
-                    del listed[stale]
-            self._last = keys, listed
-        found = listed.get(prefix)
-        if found is None:
-            found = listed[prefix] = tuple(
+                for stale in [*filter(key.startswith, by_prefix)]:
+                    del by_prefix[stale]
+            self._last = keys, by_prefix
+        objects = by_prefix.get(prefix)
+        if objects is None:
+            objects = by_prefix[prefix] = tuple(
                 [kv.value for _, kv in keys.items_between(*prefix_range(prefix))]
             )
-        return found
+        return objects
 
 
 _objects_under = _ListCache().objects_under
@@ -134,6 +134,7 @@ def _configured_objects(config: KubeConfig) -> tuple[KubeObject, ...]:
 
 
 def _controller_name_of(process: Process) -> str:
+    """Return the name of the controller that the process is a replica of."""
     return process.name if process.candidacy is None else process.candidacy.component
 
 

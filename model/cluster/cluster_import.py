@@ -47,8 +47,9 @@ SERVER, REVISION = "api-1", 2
 
 
 def is_node_unreachable(node: Node) -> bool:
-    """Return whether the node's Ready condition is Unknown, so no kubelet confirms pod
-    deletions.
+    """Return whether the node's Ready condition is Unknown.
+
+    No kubelet then confirms the deletion of its pods.
     """
     ready = condition(node.status.conditions, READY)
     return ready is not None and ready.status == "Unknown"
@@ -57,36 +58,40 @@ def is_node_unreachable(node: Node) -> bool:
 def import_running_cluster(
     cast: ControllerRegistry, config: KubeConfig, now: Moment
 ) -> ControlPlane:
-    """Return the state with the objects of ``config.running``, their nodes and one API server."""
+    """Return the state with the objects of ``config.running``, their nodes and one server.
+
+    ``cast`` is the registry from which the controllers to run are selected.
+    """
     keyed = ((store_key_of(obj), obj) for obj in (*config.nodes, *(config.running or ())))
     keys = FrozenMap({key: KeyValue(key, obj, REVISION, REVISION, 1) for key, obj in keyed})
     store = Store(REVISION, keys, compact_revision=REVISION)
     server = start_api_server(ApiServer(SERVER), store)
-    served = server.cache
-    assert served is not None
+    watch_cache = server.cache
+    assert watch_cache is not None
 
     @cache
-    def listed(stream: str) -> InformerCache:
+    def informer_cache(stream: str) -> InformerCache:
         kind, _, node = stream.partition("@")
         if kind != Pod.kind or not node:
-            return InformerCache.of(served.list(stream))
-        return listed(kind).of_node(node)
+            return InformerCache.of(watch_cache.list(stream))
+        return informer_cache(kind).of_node(node)
 
-    machines = _build_machines(config, listed(Pod.kind), now)
-    playing = [n for n in cast.playing(config.controllers) if n not in config.disabled_controllers]
-    processes = {name: _initial_process(cast[name], config) for name in playing}
+    machines = _build_machines(config, informer_cache(Pod.kind), now)
+    selected = [n for n in cast.playing(config.controllers) if n not in config.disabled_controllers]
+    processes = {name: _initial_process(cast[name], config) for name in selected}
     for node, machine in machines.items():
         name = kubelet_process_name(node)
         processes[name] = Process(name, KubeletMemory(has_begun=True), up=not machine.gone)
+    # One (process, stream) pair per informer. Those of some unused kinds are dropped below.
     streams = [(n, each) for n in processes for each in (*cast[n].watches, *cast[n].may_watch)]
-    if not any(map(listed, DRA_KINDS)):
+    if not any(map(informer_cache, DRA_KINDS)):
         streams = [each for each in streams if each[1] not in DRA_KINDS]
-    streams = [e for e in streams if e[1] not in NAMESPACED_STORED_KINDS or listed(e[1])]
+    streams = [e for e in streams if e[1] not in NAMESPACED_STORED_KINDS or informer_cache(e[1])]
     informers: dict[str, dict[ProcessName, Informer]] = {}
     for name, stream in streams:
-        objects = listed(stream)
+        objects = informer_cache(stream)
         if (name, stream) == (DISRUPTION_CONTROLLER.name, Pod.kind):
-            budgets = served.some(PodDisruptionBudget.kind)
+            budgets = watch_cache.some(PodDisruptionBudget.kind)
             objects = objects.indexed_for((b.metadata.namespace, b.spec.selector) for b in budgets)
         informers.setdefault(stream, {})[name] = Informer(objects, REVISION, processes[name].up)
     plane = ControlPlane(
@@ -100,19 +105,25 @@ def import_running_cluster(
         names=tuple(processes),
         nodes=tuple(machines),
         machines=machines,
-        pods=tuple(listed(Pod.kind)),
+        pods=tuple(informer_cache(Pod.kind)),
         mint=IdGenerator(len(keys)),
         clock=now,
         user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
     )
-    counted = (*served.some(PodDisruptionBudget.kind), *served.some("ResourceQuota"))
-    queued = (*counted, *listed(Pod.kind).on_node(""))
-    news = [WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION) for obj in queued]
-    for name in playing:
+    budgets_and_quotas = (
+        *watch_cache.some(PodDisruptionBudget.kind),
+        *watch_cache.some("ResourceQuota"),
+    )
+    queued = (*budgets_and_quotas, *informer_cache(Pod.kind).on_node(""))
+    initial_events = [
+        WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION) for obj in queued
+    ]
+    for name in selected:
+        # Without nodes the cluster has not converged, so its controllers have yet to start.
         is_up = config.nodes or not cast[name].watches
         plane = (
-            _deliver_initial_events(plane, cast[name], news)
+            _deliver_initial_events(plane, cast[name], initial_events)
             if is_up
             else crash_process(plane, cast[name])
         )
@@ -125,9 +136,9 @@ def _initial_process(controller: Controller, config: KubeConfig) -> Process:
 
 
 def _deliver_initial_events(
-    plane: ControlPlane, controller: Controller, news: Iterable[WatchEvent]
+    plane: ControlPlane, controller: Controller, initial_events: Iterable[WatchEvent]
 ) -> ControlPlane:
-    events = (each for each in news if each.kind in controller.kinds)
+    events = (each for each in initial_events if each.kind in controller.kinds)
     process = plane.processes[controller.name]
     return with_process(
         plane, run_event_handlers(controller, process, plane.view(controller), events)
@@ -137,18 +148,19 @@ def _deliver_initial_events(
 def _build_machines(
     config: KubeConfig, pods: InformerCache, now: Moment
 ) -> FrozenMap[str, Machine]:
-    """Build the nodes' machines. Pods that share containers and status share one sandbox
-    template.
+    """Build the nodes' machines.
+
+    Pods that share their containers and status share one sandbox template.
     """
-    machines, alike = {}, dict[tuple[int, int], Sandbox]()
+    machines, templates = {}, dict[tuple[int, int], Sandbox]()
     for node in config.nodes:
         machine, sandboxes = Machine(node, config.bad_images, gone=is_node_unreachable(node)), {}
         for key in () if machine.gone else pods.nodes.get(machine.name, ()):
             pod = pods.objects[key].obj
-            shape, uid = (id(pod.spec.containers), id(pod.status)), pod.metadata.uid
-            if shape not in alike:
-                alike[shape] = running_pod_sandbox(machine, pod, now)
-            sandboxes[uid] = evolve(alike[shape], key=key, uid=uid)
+            template_key, uid = (id(pod.spec.containers), id(pod.status)), pod.metadata.uid
+            if template_key not in templates:
+                templates[template_key] = running_pod_sandbox(machine, pod, now)
+            sandboxes[uid] = evolve(templates[template_key], key=key, uid=uid)
         machines[machine.name] = evolve(machine, pods=FrozenMap(sandboxes))
     return FrozenMap(machines)
 

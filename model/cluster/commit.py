@@ -32,15 +32,15 @@ def commit_store_write(
     if store is plane.store:
         return plane, ()
     pods = plane.pods
-    seen: list[Observation] = []
+    observations: list[Observation] = []
     for event in store.events_after(plane.store.revision):
-        seen.extend(_observations_for_event(event, by, request, plane.clock))
+        observations.extend(_observations_for_event(event, by, request, plane.clock))
         obj = event.current.value
         if event.previous is None and obj.kind == Pod.kind and key_of(obj) not in pods:
             pods = (*pods, key_of(obj))
         elif obj.kind == "Node" and obj.metadata.name in plane.machines:
             plane = _sync_machine_capacity(plane, obj)
-    return evolve(plane, store=store, pods=pods), tuple(seen)
+    return evolve(plane, store=store, pods=pods), tuple(observations)
 
 
 def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
@@ -50,11 +50,17 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
     the amounts back (``nodestatus.MachineInfo``).
     """
     machine = plane.machines[node.metadata.name]
-    had = machine.node.status.allocatable
-    more = {name: size for name, size in node.status.allocatable.items() if size > had.get(name, 0)}
-    if not more:
+    allocatable = machine.node.status.allocatable
+    increased = {
+        name: size
+        for name, size in node.status.allocatable.items()
+        if size > allocatable.get(name, 0)
+    }
+    if not increased:
         return plane
-    grown = evolve(machine.node, status=evolve(machine.node.status, allocatable=had.update(more)))
+    grown = evolve(
+        machine.node, status=evolve(machine.node.status, allocatable=allocatable.update(increased))
+    )
     return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
 
 

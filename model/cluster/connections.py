@@ -73,7 +73,12 @@ class Continue(Action):
 
 def _tcp_service_addresses(plane: ControlPlane) -> tuple[str, ...]:
     """Return the TCP Service addresses, excluding the names of individual pods."""
-    return tuple(to for to in service_addresses(plane) if to.count(".") == 1 and "/" not in to)
+    # A pod's name has one more dot than a Service's, and only other protocols have a slash.
+    return tuple(
+        address
+        for address in service_addresses(plane)
+        if address.count(".") == 1 and "/" not in address
+    )
 
 
 def _has_tcp_services(plane: ControlPlane) -> bool:
@@ -87,18 +92,20 @@ def _why_not_connect(plane: ControlPlane, action: Connect) -> str | None:
 
 
 def _open_connection(plane: ControlPlane, action: Connect) -> ClusterTransition:
-    moved = request_service(plane, Ask(action.node, action.to, action.nth))
-    requested = next(seen for seen in moved.observed if isinstance(seen, Requested))
+    transition = request_service(plane, Ask(action.node, action.to, action.nth))
+    requested = next(each for each in transition.observed if isinstance(each, Requested))
     outcome = requested.outcome
-    found = _find_sandbox(moved.state, outcome.uid) if outcome.fate == ANSWERED else None
-    if found is None:
-        return moved
-    door = lookup_service_port(plane, action.to)
-    port = 0 if door is None else door[1].port
-    connection = Connection(Backend(outcome.address, port), outcome.uid, _restart_count(found))
-    machine = moved.state.machines[action.node]
+    sandbox = _find_sandbox(transition.state, outcome.uid) if outcome.fate == ANSWERED else None
+    if sandbox is None:
+        return transition
+    service_and_port = lookup_service_port(plane, action.to)
+    port = 0 if service_and_port is None else service_and_port[1].port
+    connection = Connection(Backend(outcome.address, port), outcome.uid, _restart_count(sandbox))
+    machine = transition.state.machines[action.node]
     connections = machine.forwarding.connections.set(action.to, connection)
-    return Transition(_with_connections(moved.state, action.node, connections), moved.observed)
+    return Transition(
+        _with_connections(transition.state, action.node, connections), transition.observed
+    )
 
 
 def _with_connections(
@@ -119,8 +126,8 @@ def _restart_count(sandbox: Sandbox) -> int:
 
 
 def _why_not_send_data(plane: ControlPlane, action: Continue) -> str | None:
-    has_one = action.to in plane.machines[action.node].forwarding.connections
-    return None if has_one else "the client has no connection"
+    is_connected = action.to in plane.machines[action.node].forwarding.connections
+    return None if is_connected else "the client has no connection"
 
 
 def _send_on_connection(plane: ControlPlane, action: Continue) -> ClusterTransition:
@@ -129,15 +136,16 @@ def _send_on_connection(plane: ControlPlane, action: Continue) -> ClusterTransit
     outcome = connection_outcome(plane, connection)
     if outcome.fate != ANSWERED:
         plane = _with_connections(plane, action.node, connections.discard(action.to))
-    door = lookup_service_port(plane, action.to)
-    service = "" if door is None else key_of(door[0])
+    service_and_port = lookup_service_port(plane, action.to)
+    service = "" if service_and_port is None else key_of(service_and_port[0])
     observation = Continued(action.node, action.to, service, connection.uid, outcome)
     return Transition(plane, (observation,))
 
 
 def connection_outcome(plane: ControlPlane, connection: Connection) -> RequestOutcome:
-    """Return the result of sending on a connection, whose backend containers must still be
-    running.
+    """Return the result of sending on a connection.
+
+    It succeeds only if the backend's containers have neither stopped nor restarted.
     """
     for node, machine in plane.machines.items():
         sandbox = machine.pods.get(connection.uid)
@@ -151,7 +159,8 @@ def connection_outcome(plane: ControlPlane, connection: Connection) -> RequestOu
     return RequestOutcome(LOST, f"pod IP {connection.backend.address} no longer exists")
 
 
-def _connection_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+def _connection_choices(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+    """Return the nodes and the Service addresses that a connection action can name."""
     return (plane.nodes, _tcp_service_addresses(plane))
 
 
@@ -161,7 +170,7 @@ def connection_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             Connect,
             _open_connection,
-            lambda plane: (*_connection_domains(plane), BACKEND_CHOICES),
+            lambda plane: (*_connection_choices(plane), BACKEND_CHOICES),
             _why_not_connect,
             weight=3,
             allowed=_has_tcp_services,
@@ -169,7 +178,7 @@ def connection_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             Continue,
             _send_on_connection,
-            _connection_domains,
+            _connection_choices,
             _why_not_send_data,
             weight=5,
             allowed=_has_tcp_services,

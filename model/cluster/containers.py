@@ -120,7 +120,8 @@ def _why_not_overload(plane: ControlPlane, action: Overload) -> str | None:
     return None if pod in ready and len(ready) < int(needed) else "the pod is not overloaded"
 
 
-def _pod_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+def _pod_choices(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+    """Return the values that an action's ``pod`` can take: all pod keys so far."""
     return (plane.pods,)
 
 
@@ -128,17 +129,17 @@ def _running_pod_candidates(action: type[OfPod]) -> Callable[[ControlPlane], Ite
     """Return a candidate generator that offers ``action`` only for pods running on some node."""
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
-        run = _sandboxes_by_pod_key(plane.machines)
-        return (action(key) for key in plane.pods if key in run)
+        sandboxes = _sandboxes_by_pod_key(plane.machines)
+        return (action(key) for key in plane.pods if key in sandboxes)
 
     return candidates
 
 
 def _matching_sandboxes(
-    plane: ControlPlane, key: str, wanted: Callable[[Sandbox], bool]
+    plane: ControlPlane, key: str, predicate: Callable[[Sandbox], bool]
 ) -> Iterator[tuple[str, Sandbox]]:
-    """Yield (node, sandbox) for each pod with this key that satisfies ``wanted``."""
-    return (each for each in _sandboxes_with_key(plane, key) if wanted(each[1]))
+    """Yield (node, sandbox) for each pod with this key that satisfies ``predicate``."""
+    return (each for each in _sandboxes_with_key(plane, key) if predicate(each[1]))
 
 
 def _sandboxes_with_key(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
@@ -159,34 +160,40 @@ def _sandboxes_by_pod_key(
     machines: Mapping[NodeName, Machine],
 ) -> Mapping[str, list[tuple[str, Sandbox]]]:
     """Return (node, sandbox) for all pods on any node, grouped by pod key."""
-    found: dict[str, list[tuple[str, Sandbox]]] = {}
+    by_key: dict[str, list[tuple[str, Sandbox]]] = {}
     for node, machine in machines.items():
         for sandbox in machine.pods.values():
-            found.setdefault(sandbox.key, []).append((node, sandbox))
-    return found
+            by_key.setdefault(sandbox.key, []).append((node, sandbox))
+    return by_key
 
 
 def _sandbox_precondition(
-    wanted: Callable[[Sandbox], bool], why: str
+    predicate: Callable[[Sandbox], bool], message: str
 ) -> Callable[[ControlPlane, OfPod], str | None]:
-    def refuse(plane: ControlPlane, action: OfPod) -> str | None:
+    """Return a guard that requires a sandbox of the pod to satisfy ``predicate``.
+
+    The guard returns None if one does, and otherwise the reason: ``message`` if the pod has a
+    sandbox.
+    """
+
+    def why_not(plane: ControlPlane, action: OfPod) -> str | None:
         reason = "the pod is not running on any node"
         for _, sandbox in _sandboxes_with_key(plane, action.pod):
-            if wanted(sandbox):
+            if predicate(sandbox):
                 return None
-            reason = why
+            reason = message
         return reason
 
-    return refuse
+    return why_not
 
 
 def _make_sandbox_step(
-    wanted: Callable[[Sandbox], bool], change: Callable[[Sandbox, int], Sandbox]
+    predicate: Callable[[Sandbox], bool], change: Callable[[Sandbox, int], Sandbox]
 ) -> Callable[[ControlPlane, OfPod], ClusterTransition]:
     """Return a step function that changes a pod's containers and queues the pod at its kubelet."""
 
     def step(plane: ControlPlane, action: OfPod) -> ClusterTransition:
-        node, sandbox = next(_matching_sandboxes(plane, action.pod, wanted))
+        node, sandbox = next(_matching_sandboxes(plane, action.pod, predicate))
         process = plane.processes[kubelet_process_name(node)]
         machine = plane.machines[node].with_pod(change(sandbox, plane.now(process)))
         plane = evolve(plane, machines=plane.machines.set(node, machine))
@@ -209,12 +216,15 @@ def _with_readiness(sandbox: Sandbox, ready: bool, now: int) -> Sandbox:
 
 
 def _exit_first_container(
-    sandbox: Sandbox, now: int, wanted: Callable[[ContainerRun], bool], code: int | None
+    sandbox: Sandbox, now: int, predicate: Callable[[ContainerRun], bool], code: int | None
 ) -> Sandbox:
-    """Exit the first container that satisfies ``wanted`` with ``code``; None uses its own code."""
-    first = next(run for run in sandbox.containers if wanted(run))
-    over = mark_exited(first, (first.ends_with or 0) if code is None else code, now)
-    containers = tuple(over if run is first else run for run in sandbox.containers)
+    """Exit the first container that satisfies ``predicate``.
+
+    It exits with ``code``, or with its own code if that is None.
+    """
+    first = next(run for run in sandbox.containers if predicate(run))
+    exited = mark_exited(first, (first.ends_with or 0) if code is None else code, now)
+    containers = tuple(exited if run is first else run for run in sandbox.containers)
     return with_containers(sandbox, containers, now)
 
 
@@ -239,6 +249,7 @@ def _can_become_ready(sandbox: Sandbox) -> bool:
         sandbox.state == "running"
         and sandbox.healthy
         and not sandbox.ready
+        # Drivers do not choose for a pod whose containers are scripted or blocked from starting.
         and not sandbox.is_known
         and any(
             _is_container_running(run) and run.stage != "init" and not run.ready
@@ -299,8 +310,8 @@ def containers_may_complete(plane: ControlPlane) -> bool:
 @memoize_last_call
 def _config_may_complete_pods(names: tuple[ProcessName, ...], config: KubeConfig) -> bool:
     for name in names:
-        known = component_name_of(name) in LONG_RUNNING_POD_CONTROLLERS or name == KUBECTL
-        if not known and not name.startswith(KUBELET_PREFIX):
+        is_long_running = component_name_of(name) in LONG_RUNNING_POD_CONTROLLERS or name == KUBECTL
+        if not is_long_running and not name.startswith(KUBELET_PREFIX):
             return True
     if any(each.mentions("initContainers") for each in config.patches):
         return True
@@ -308,9 +319,7 @@ def _config_may_complete_pods(names: tuple[ProcessName, ...], config: KubeConfig
 
 
 def _has_completing_container(obj: KubeObject) -> bool:
-    """Return whether a pod, or a workload's pod template, has a container that runs to
-    completion.
-    """
+    """Return whether a pod or a pod template has a container that runs to completion."""
     spec: Any = getattr(obj, "spec", None)
     spec = getattr(getattr(spec, "template", None), "spec", spec)
     if not isinstance(spec, PodSpec):
@@ -327,7 +336,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             _make_sandbox_step(
                 _can_become_ready, lambda sandbox, now: _with_readiness(sandbox, True, now)
             ),
-            _pod_domains,
+            _pod_choices,
             _why_not_ready,
             weight=10,
             candidates=_running_pod_candidates(BecomeReady),
@@ -337,7 +346,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             _make_sandbox_step(
                 _is_stopping, lambda s, now: evolve(s, state="stopped", ready=False)
             ),
-            _pod_domains,
+            _pod_choices,
             _sandbox_precondition(_is_stopping, "the pod is not terminating"),
             weight=6,
             candidates=_running_pod_candidates(StopContainer),
@@ -345,7 +354,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             FinishContainer,
             _make_sandbox_step(_can_finish, _complete_container),
-            _pod_domains,
+            _pod_choices,
             _sandbox_precondition(_can_finish, "no container of the pod can complete now"),
             weight=6,
             candidates=_running_pod_candidates(FinishContainer),
@@ -354,7 +363,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             Overload,
             _make_sandbox_step(_is_ready, _crash_container),
-            _pod_domains,
+            _pod_choices,
             _why_not_overload,
             weight=6,
             candidates=_running_pod_candidates(Overload),
@@ -366,7 +375,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             _make_sandbox_step(
                 _is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)
             ),
-            _pod_domains,
+            _pod_choices,
             _sandbox_precondition(_is_ready, "the pod is not ready"),
             candidates=_running_pod_candidates(LoseReadiness),
         ),
@@ -374,7 +383,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             "unwell pod",
             ContainerCrashes,
             _make_sandbox_step(_is_sandbox_running, _crash_container),
-            _pod_domains,
+            _pod_choices,
             _sandbox_precondition(_is_sandbox_running, "the pod is not running"),
             candidates=_running_pod_candidates(ContainerCrashes),
         ),

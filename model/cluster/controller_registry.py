@@ -60,8 +60,8 @@ class ControllerRegistry:
         """Return the controller that runs as the process ``name``."""
         found = self._by_name.get(name)
         if found is None and REPLICA_SEPARATOR in name:
-            of_component = self._by_name[component_name_of(name)]
-            found = self._by_name[name] = evolve(of_component, name=name)
+            first_replica = self._by_name[component_name_of(name)]
+            found = self._by_name[name] = evolve(first_replica, name=name)
         if found is None:
             prefix = next((each for each in self._on_nodes if name.startswith(each)), None)
             if prefix is None:
@@ -94,15 +94,17 @@ class ControllerRegistry:
         stock = self.controllers[: len(known) - len(self.on_request)]
         if not names:
             present = {*kinds}
-            brought = (c for c in self.on_request if not present.isdisjoint(c.for_kinds))
+            triggered = (c for c in self.on_request if not present.isdisjoint(c.for_kinds))
             needed = (c for c in stock if not c.for_kinds or self.may_meet(c.for_kinds, kinds))
-            names = tuple(each.name for each in (*needed, *brought))
+            names = tuple(each.name for each in (*needed, *triggered))
         running = [name for name in known if name in names or name in also]
-        others = range(2, replicas + 1)
-        more = [
-            ProcessName(f"{name}{REPLICA_SEPARATOR}{nth}") for name in running for nth in others
+        replica_numbers = range(2, replicas + 1)
+        extra_replicas = [
+            ProcessName(f"{name}{REPLICA_SEPARATOR}{nth}")
+            for name in running
+            for nth in replica_numbers
         ]
-        return (*running, *more, KUBECTL)
+        return (*running, *extra_replicas, KUBECTL)
 
     def may_meet(self, looked_for: Iterable[str], kinds: Iterable[str]) -> bool:
         """Return whether an object of one of the kinds in ``looked_for`` can exist.
@@ -113,8 +115,9 @@ class ControllerRegistry:
 
 
 def kinds_created_by(extra: Iterable[Controller]) -> frozenset[str] | None:
-    """Return the kinds that custom controllers may create, or None (any) if clients are
-    included.
+    """Return the kinds that custom controllers may create.
+
+    Return None, meaning any kind, if the external clients are among them.
     """
     extra = tuple(extra)
     if any(each.name == CLIENTS_PROCESS for each in extra):

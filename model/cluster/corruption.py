@@ -60,31 +60,34 @@ class FlipBit(Action):
 
 
 def bit_flip_variants(value: Any, path: str = "", tied: bool = False) -> Iterator[tuple[str, Any]]:
-    """Yield (path, ``value`` with one bit flipped at that path) for each corruptible field."""
+    """Yield (path, ``value`` with one bit flipped at that path) for each corruptible field.
+
+    ``tied`` is true if ``value`` is within one of :data:`CORRUPTIBLE_FIELDS`.
+    """
     if attrs.has(type(value)):
         for field in attrs.fields(type(value)):
             if field.name not in NEVER_CORRUPTED_FIELDS:
-                within = tied or field.name in CORRUPTIBLE_FIELDS
-                for where, corrupted in bit_flip_variants(
-                    getattr(value, field.name), field.name, within
+                is_corruptible = tied or field.name in CORRUPTIBLE_FIELDS
+                for subpath, corrupted in bit_flip_variants(
+                    getattr(value, field.name), field.name, is_corruptible
                 ):
-                    yield _join_path(path, where), evolve(value, **{field.alias: corrupted})
+                    yield _join_path(path, subpath), evolve(value, **{field.alias: corrupted})
     elif isinstance(value, FrozenMap):
         for key, each in value.items():
-            for where, corrupted in bit_flip_variants(each, str(key), tied):
-                yield _join_path(path, where), value.set(key, corrupted)
+            for subpath, corrupted in bit_flip_variants(each, str(key), tied):
+                yield _join_path(path, subpath), value.set(key, corrupted)
     elif isinstance(value, tuple):
-        for place, each in enumerate(value):
-            for where, corrupted in bit_flip_variants(each, str(place), tied):
-                yield _join_path(path, where), (*value[:place], corrupted, *value[place + 1 :])
+        for index, each in enumerate(value):
+            for subpath, corrupted in bit_flip_variants(each, str(index), tied):
+                yield _join_path(path, subpath), (*value[:index], corrupted, *value[index + 1 :])
     elif tied and type(value) is int:
         yield path, value ^ 1
     elif tied and isinstance(value, str) and value:
         yield path, value[:-1] + chr(ord(value[-1]) ^ 1)
 
 
-def _join_path(path: str, where: str) -> str:
-    return f"{path}.{where}" if path else where
+def _join_path(path: str, subpath: str) -> str:
+    return f"{path}.{subpath}" if path else subpath
 
 
 def _object_display_name(kv: KeyValue) -> str:
@@ -102,12 +105,12 @@ def _find_flip_target(plane: ControlPlane, action: FlipBit) -> tuple[KeyValue, A
 
 
 def _flip_bit(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
-    hit = _find_flip_target(plane, action)
-    assert hit is not None
-    kv, corrupted = hit
+    target = _find_flip_target(plane, action)
+    assert target is not None
+    kv, corrupted = target
     store = plane.store.put(kv.key, corrupted)
-    seen = Corrupted(kv.value.kind, key_of(kv.value), store.revision)
-    return Transition(evolve(plane, store=store), (seen,))
+    observation = Corrupted(kv.value.kind, key_of(kv.value), store.revision)
+    return Transition(evolve(plane, store=store), (observation,))
 
 
 def _why_not_flip_bit(plane: ControlPlane, action: FlipBit) -> str | None:
@@ -120,7 +123,9 @@ def _why_not_flip_bit(plane: ControlPlane, action: FlipBit) -> str | None:
     )
 
 
-def _flip_bit_domains(plane: ControlPlane) -> tuple[UnboundedDomain, UnboundedDomain]:
+def _flip_bit_choices(plane: ControlPlane) -> tuple[UnboundedDomain, UnboundedDomain]:
+    """Return the objects that can be corrupted, and the fields of a given one."""
+
     def objects() -> tuple[str, ...]:
         return (
             "",
@@ -141,7 +146,7 @@ def _flip_bit_domains(plane: ControlPlane) -> tuple[UnboundedDomain, UnboundedDo
 
 
 def _flip_bit_candidates(plane: ControlPlane) -> Iterator[Action]:
-    objects, fields = _flip_bit_domains(plane)
+    objects, fields = _flip_bit_choices(plane)
     return (FlipBit(obj, path) for obj in objects.there() for path in fields.there(obj))
 
 
@@ -152,7 +157,7 @@ def corruption_rules() -> tuple[Rule[ControlPlane], ...]:
             "flip bit",
             FlipBit,
             _flip_bit,
-            _flip_bit_domains,
+            _flip_bit_choices,
             _why_not_flip_bit,
             candidates=_flip_bit_candidates,
         ),

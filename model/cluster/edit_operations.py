@@ -46,8 +46,8 @@ class PatchObject(Action):
         if not fields:
             return f"a user sends patch {self.patch} to {self.key}"
         kind, _, subresource = target.partition("/")
-        of = f"the {subresource} of " if subresource else ""
-        return f"a user patches {of}{kind} {self.key}: {fields}"
+        subresource_of = f"the {subresource} of " if subresource else ""
+        return f"a user patches {subresource_of}{kind} {self.key}: {fields}"
 
 
 @frozen
@@ -131,12 +131,14 @@ def _fill_in_patch_identity(plane: ControlPlane, edit: ObjectPatch, stored: Any)
         body = body.set("metadata", metadata)
     if edit.type != "apply":
         return body
-    row = kind_by_name(edit.kind)
+    kind_info = kind_by_name(edit.kind)
     is_scale = edit.subresource == "scale"
-    version, kind = ("autoscaling/v1", "Scale") if is_scale else (row.api_version, row.kind)
+    version, kind = (
+        ("autoscaling/v1", "Scale") if is_scale else (kind_info.api_version, kind_info.kind)
+    )
     identity = {"name": stored.metadata.name} | ({"namespace": namespace} if namespace else {})
-    head = freeze({"apiVersion": version, "kind": kind})
-    return head.update(body).set("metadata", metadata.update(identity))
+    type_meta = freeze({"apiVersion": version, "kind": kind})
+    return type_meta.update(body).set("metadata", metadata.update(identity))
 
 
 def _with_owner_uid(plane: ControlPlane, reference: FrozenJson, namespace: str) -> FrozenJson:
@@ -145,9 +147,9 @@ def _with_owner_uid(plane: ControlPlane, reference: FrozenJson, namespace: str) 
         return reference
     kind, name = str(reference.get("kind")), reference.get("name")
     group = str(reference.get("apiVersion", "")).rpartition("/")[0]
-    for spelling in (kind, f"{kind}.{group}"):
+    for kind_name in (kind, f"{kind}.{group}"):
         for key in (f"{namespace}/{name}", str(name)):
-            owner = plane.stored_object(spelling, key)
+            owner = plane.stored_object(kind_name, key)
             if owner is not None:
                 return reference.set("uid", owner.metadata.uid)
     return None
@@ -171,11 +173,12 @@ def _delete_operation(plane: ControlPlane, action: DeleteMatching) -> KubectlOpe
 def _changes_pending_deletion(edit: ObjectDeletion, stored: Any) -> bool:
     """Return whether a second delete may shorten the grace period or change the policy."""
     grace = stored.metadata.deletion_grace_period_seconds
+    # During a grace period only a shorter one counts; otherwise any propagation policy does.
     return bool(edit.grace is not None and edit.grace < grace if grace else edit.propagation)
 
 
 def _build_edit_rule(
-    cast: ControllerRegistry,
+    registry: ControllerRegistry,
     action: type[PatchObject | DeleteMatching],
     build: UserOperationBuilder,
     edits: Callable[[ControlPlane], Sequence[Edit]],
@@ -195,7 +198,7 @@ def _build_edit_rule(
             )
 
     return user_operation_rule(
-        cast, action, build, domains, weight, candidates, lambda plane: bool(edits(plane))
+        registry, action, build, domains, weight, candidates, lambda plane: bool(edits(plane))
     )
 
 

@@ -40,7 +40,10 @@ class InvolvedObject(NamedTuple):
 
 
 class EventRecord(NamedTuple):
-    """One occurrence of an Event. Equal reports are one Event with a count."""
+    """One occurrence of an Event. Equal records are one Event with a count.
+
+    ``subject`` is the involved object, ``component`` the source, and ``type`` Normal or Warning.
+    """
 
     subject: InvolvedObject
     component: str
@@ -75,7 +78,7 @@ EVENT_OBSERVATION_TYPES = frozenset({ApiEvent, Answered, ReconcileRan})
 
 
 def events_for_observation(seen: Observation, plane: ControlPlane) -> EventRecords:
-    """Yield the Events for an observation. ``plane`` is the state after its step."""
+    """Yield the Events for the observation ``seen``. ``plane`` is the state after its step."""
     if isinstance(seen, ApiEvent):
         if seen.by in plane.processes and (derive := _EVENT_BUILDERS_BY_KIND.get(seen.kind)):
             yield from derive(seen)
@@ -121,6 +124,8 @@ def _dependent_events(event: ApiEvent) -> EventRecords:
     if owner is None or owner.kind not in _OWNER_EVENT_MESSAGES:
         return
     component, created, deleted = _OWNER_EVENT_MESSAGES[owner.kind]
+    # Report only writes by the owner's own controller, whose process name may differ in hyphens and
+    # suffix.
     if event.by.replace("-", "").startswith(component.replace("-", "").removesuffix("controller")):
         text = created if is_created else deleted
         message = text.format(
@@ -130,19 +135,23 @@ def _dependent_events(event: ApiEvent) -> EventRecords:
         yield EventRecord(owner, component, NORMAL, reason, message)
 
 
-def _failed_create_events(obj: Any, why: str) -> EventRecords:
+def _failed_create_events(obj: Any, error: str) -> EventRecords:
     owner = _involved_owner(obj)
-    if owner is not None and owner.kind in _OWNER_EVENT_MESSAGES and "being terminated" not in why:
+    if (
+        owner is not None
+        and owner.kind in _OWNER_EVENT_MESSAGES
+        and "being terminated" not in error
+    ):
         component = _OWNER_EVENT_MESSAGES[owner.kind][0]
-        yield EventRecord(owner, component, WARNING, "FailedCreate", f"Error creating: {why}")
+        yield EventRecord(owner, component, WARNING, "FailedCreate", f"Error creating: {error}")
 
 
 def _replica_set_events(event: ApiEvent) -> EventRecords:
     owner, new = _involved_owner(event.obj), event.obj.spec.replicas
     old = 0 if event.before is None else event.before.spec.replicas
     if owner is not None and old != new:
-        name, way = event.obj.metadata.name, "up" if new > old else "down"
-        message = f"Scaled {way} replica set {name} from {old} to {new}"
+        name, direction = event.obj.metadata.name, "up" if new > old else "down"
+        message = f"Scaled {direction} replica set {name} from {old} to {new}"
         yield EventRecord(owner, "deployment-controller", NORMAL, "ScalingReplicaSet", message)
 
 
@@ -197,13 +206,13 @@ def _pvc_events(event: ApiEvent) -> EventRecords:
         )
 
 
-def _unbound_pvc_events(seen: ReconcileRan, plane: ControlPlane) -> EventRecords:
-    is_unbound = seen.note in (WAITS_FOR_CONSUMER, NO_VOLUME)
-    claim = plane.object(PersistentVolumeClaim, str(seen.key)) if is_unbound else None
+def _unbound_pvc_events(reconcile: ReconcileRan, plane: ControlPlane) -> EventRecords:
+    is_unbound = reconcile.note in (WAITS_FOR_CONSUMER, NO_VOLUME)
+    claim = plane.object(PersistentVolumeClaim, str(reconcile.key)) if is_unbound else None
     if claim is None:
         return
     source, name = (_involved_object(claim), _VOLUME_CONTROLLER), storage_class_name_of(claim)
-    if seen.note == WAITS_FOR_CONSUMER:
+    if reconcile.note == WAITS_FOR_CONSUMER:
         message = "waiting for first consumer to be created before binding"
         yield EventRecord(*source, NORMAL, "WaitForFirstConsumer", message)
     elif name and storage_class_of(claim, plane.objects(StorageClass)) is None:
@@ -240,16 +249,16 @@ def _pod_events(event: ApiEvent) -> EventRecords:
     if disrupted is not None and disrupted.reason in _DISRUPTION_EVENTS:
         message = disrupted.message or pod.status.rest.get("message", disrupted.reason)
         yield EventRecord(subject, *_DISRUPTION_EVENTS[disrupted.reason], message)
-    before = {each.name: each for each in _all_container_statuses(old)}
+    old_statuses = {each.name: each for each in _all_container_statuses(old)}
     is_stopping = pod.metadata.deletion_timestamp and not old.metadata.deletion_timestamp
     for status in _all_container_statuses(pod):
         if is_stopping and status.state.running:
             yield EventRecord(
                 subject, "kubelet", NORMAL, "Killing", f"Stopping container {status.name}"
             )
-        if status != before.get(status.name):
+        if status != old_statuses.get(status.name):
             for type, reason, message in _container_events(
-                status, before.get(status.name), subject
+                status, old_statuses.get(status.name), subject
             ):
                 yield EventRecord(subject, "kubelet", type, reason, message)
 
@@ -270,17 +279,19 @@ def _container_events(
     elif new.state.running and old is not None and old.ready and not new.ready:
         yield WARNING, "Unhealthy", "Readiness probe failed"
     elif waiting is not None and (old is None or old.state.waiting != waiting):
-        why = waiting.rest.get("message", "")
+        message = waiting.rest.get("message", "")
         if waiting.reason == "CrashLoopBackOff":
-            what = f"failed container {new.name} in pod {pod.name}_{pod.namespace}({pod.uid})"
-            yield WARNING, "BackOff", f"Back-off restarting {what}"
+            description = (
+                f"failed container {new.name} in pod {pod.name}_{pod.namespace}({pod.uid})"
+            )
+            yield WARNING, "BackOff", f"Back-off restarting {description}"
         elif waiting.reason == "ImagePullBackOff":
             yield NORMAL, "BackOff", f'Back-off pulling image "{new.image}"'
         elif waiting.reason in ("ContainerCreating", "PodInitializing"):
-            if why and "not attached yet" not in why:
-                yield WARNING, "FailedMount", f"MountVolume.SetUp failed: {why}"
-        elif why:
-            yield WARNING, "Failed", f"Error: {why}"
+            if message and "not attached yet" not in message:
+                yield WARNING, "FailedMount", f"MountVolume.SetUp failed: {message}"
+        elif message:
+            yield WARNING, "Failed", f"Error: {message}"
 
 
 _EVENT_BUILDERS_BY_KIND: Mapping[str, Callable[[ApiEvent], EventRecords]] = {

@@ -35,7 +35,10 @@ from wavetank.model.values import frozen
 
 ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
+"""The values that a driver can choose from, one sequence per field of an action."""
+
 CLOCK_SKEW_SECONDS = (60, 310)
+"""The sizes of a clock jump: beyond a grace period, and beyond an expectation timeout."""
 
 
 @frozen
@@ -169,15 +172,15 @@ class HealNode(OfNode):
         return f"node {self.node} reconnects to the API server"
 
 
-def _process_domains(plane: ControlPlane) -> Domains:
+def _process_choices(plane: ControlPlane) -> Domains:
     return (plane.names,)
 
 
-def _informer_domains(plane: ControlPlane) -> Domains:
+def _informer_choices(plane: ControlPlane) -> Domains:
     return (plane.streams,)
 
 
-def _node_domains(plane: ControlPlane) -> Domains:
+def _node_choices(plane: ControlPlane) -> Domains:
     return (plane.nodes,)
 
 
@@ -234,11 +237,12 @@ def _skew_clock(plane: ControlPlane, action: SkewClock) -> ClusterTransition:
 def power_off_node(
     cast: ControllerRegistry, plane: ControlPlane, node: NodeName, why: str
 ) -> ClusterTransition:
-    """Stop a node's kubelet and everything else on it. ``why`` is the reason reported for its
-    pods.
+    """Stop a node's kubelet and everything else on it.
+
+    ``cast`` gives the processes of the node, and ``why`` is the reason reported for its pods.
     """
     machine = plane.machines[node]
-    seen = tuple(
+    observations = tuple(
         PodStopped(node, sandbox.key, sandbox.uid, why)
         for sandbox in machine.pods.values()
         if sandbox.state != "stopped"
@@ -248,7 +252,7 @@ def power_off_node(
     for sandbox in machine.pods.values():
         machine = checkpoint_allocation(machine, sandbox, plane.object("Pod", sandbox.key))
     machines = plane.machines.set(node, machine.powered_off())
-    return Transition(evolve(plane, machines=machines), seen)
+    return Transition(evolve(plane, machines=machines), observations)
 
 
 def _disturb_request(
@@ -286,7 +290,7 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
         Rule(
             HealNode,
             _heal_node_partition,
-            _node_domains,
+            _node_choices,
             lambda plane, action: (
                 None if action.node in plane.cut else "the node is not partitioned"
             ),
@@ -296,12 +300,12 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
             "crash process",
             Crash,
             lambda plane, action: Transition(terminate_process(cast, plane, action.process)),
-            _process_domains,
+            _process_choices,
             _why_not_crash,
             weight=2,
         ),
         fault_rule(
-            "break watch", BreakWatch, _break_watch, _informer_domains, _why_not_break_watch
+            "break watch", BreakWatch, _break_watch, _informer_choices, _why_not_break_watch
         ),
         request_fault("lose answer", LoseAnswer),
         request_fault("refuse write", RefuseWrite),
@@ -313,14 +317,14 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
             "crash node",
             CrashNode,
             lambda plane, action: power_off_node(cast, plane, action.node, "the node lost power"),
-            _node_domains,
+            _node_choices,
             _why_not_power_off,
         ),
         fault_rule(
             "cut node",
             CutNode,
             _partition_node,
-            _node_domains,
+            _node_choices,
             _why_not_partition,
         ),
     )

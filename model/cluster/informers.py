@@ -52,11 +52,11 @@ def _apply_event_to_cache(
     if change.deleted:
         if cached is None:
             return objects, None
-        gone = WatchEvent("DELETED", kind, name, change.obj, old, version)
-        return objects.discard(key), gone
-    word = "ADDED" if cached is None else "MODIFIED"
+        event = WatchEvent("DELETED", kind, name, change.obj, old, version)
+        return objects.discard(key), event
+    event_type = "ADDED" if cached is None else "MODIFIED"
     objects = objects.set(key, CachedObject(change.obj, version))
-    return objects, WatchEvent(word, kind, name, change.obj, old, version)
+    return objects, WatchEvent(event_type, kind, name, change.obj, old, version)
 
 
 def _dispatch_to_handlers(
@@ -64,13 +64,15 @@ def _dispatch_to_handlers(
 ) -> Transition[ControlPlane]:
     """Run the event handlers: update the controller's memory and enqueue the affected keys."""
     process = plane.processes[controller.name]
-    seen = (Notified(controller.name, stream, events, controller),)
+    observations = (Notified(controller.name, stream, events, controller),)
     if not events or (plane.config.real_components and plane.is_real(controller.name)):
-        return Transition(plane, seen)
-    noticed = run_event_handlers(controller, process, plane.view(controller), events)
-    if noticed is process:
-        return Transition(plane, seen)
-    return Transition(evolve(plane, processes=plane.processes.set(process.name, noticed)), seen)
+        return Transition(plane, observations)
+    updated = run_event_handlers(controller, process, plane.view(controller), events)
+    if updated is process:
+        return Transition(plane, observations)
+    return Transition(
+        evolve(plane, processes=plane.processes.set(process.name, updated)), observations
+    )
 
 
 @memoize_recent_calls(16)
@@ -122,7 +124,7 @@ def disconnect_informer(
     plane: ControlPlane, process: ProcessName, stream: str, *, forget: bool
 ) -> ControlPlane:
     """Close an informer's watch. With ``forget``, also discard its cache."""
-    watching = plane.informers[stream]
-    before = Informer() if forget else watching[process]
+    by_process = plane.informers[stream]
+    before = Informer() if forget else by_process[process]
     closed = Informer(before.objects, before.position, connected=False)
-    return evolve(plane, informers=plane.informers.set(stream, watching.set(process, closed)))
+    return evolve(plane, informers=plane.informers.set(stream, by_process.set(process, closed)))

@@ -72,16 +72,18 @@ def initial_control_plane(
     begins = parse_time(config.begins) or begins
     if config.running is not None:
         return import_running_cluster(cast, config, begins)
-    store, mint = Store(), IdGenerator()
+    store, id_generator = Store(), IdGenerator()
     leases = [_node_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
     objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
     for obj in _with_apply_records(objects, config, begins):
-        before = store, mint
-        store, mint, response = handle_atomically(store, mint, Create(obj), begins, server.cache)
+        before = store, id_generator
+        store, id_generator, response = handle_atomically(
+            store, id_generator, Create(obj), begins, server.cache
+        )
         may_be_mutated = response.code == 422 and isinstance(obj, Pod)  # by a LimitRange
         if response.code == 403 or may_be_mutated:  # assume it predates the policy
-            store, mint, response = _create_without_admission(*before, obj, begins, server)
+            store, id_generator, response = _create_without_admission(*before, obj, begins, server)
         server = advance_watch_cache(server, store, config.watch_window)
         if not response.ok:
             raise ValueError(f"{obj.kind} {key_of(obj)}: {response.reason}: {response.message}")
@@ -101,14 +103,14 @@ def initial_control_plane(
         names=(),
         nodes=(),
         pods=tuple(key_of(obj) for obj in config.objects if isinstance(obj, Pod)),
-        mint=mint,
+        mint=id_generator,
         clock=begins,
         user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
     )
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}
-    further = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
-    for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
+    extra_names = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
+    for name in cast.playing(config.controllers, config.controller_replicas, kinds, extra_names):
         if component_name_of(name) not in config.disabled_controllers:
             plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:
@@ -158,7 +160,7 @@ def add_node(plane: ControlPlane, cast: ControllerRegistry, node: Node) -> Contr
 
 
 def _needs_informer(
-    config: KubeConfig, cast: ControllerRegistry, kinds: Iterable[str], stream: str
+    config: KubeConfig, registry: ControllerRegistry, kinds: Iterable[str], stream: str
 ) -> bool:
     """Return whether an optional stream matters in this configuration, and so needs informers."""
     if stream in VOLUME_KINDS:
@@ -174,16 +176,17 @@ def _needs_informer(
     if stream == Node.kind and any(e.mentions("trafficDistribution") for e in config.patches):
         return True
     if stream == "Namespace":
-        return cast.brought is None or any(
+        # None means that objects of any kind may appear, so also a Namespace with labels.
+        return registry.brought is None or any(
             map(_is_labelled_namespace, (*config.objects, *config.edits))
         )
     if stream == "CSINode":
-        return is_pvc_binding_enabled(config) and cast.may_meet((stream,), kinds)
+        return is_pvc_binding_enabled(config) and registry.may_meet((stream,), kinds)
     if stream == Node.kind:
         return config.complete or any(
             map(_has_traffic_distribution, (*config.objects, *config.edits))
         )
-    return cast.may_meet((stream,), kinds)
+    return registry.may_meet((stream,), kinds)
 
 
 VOLUME_KINDS = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind)
@@ -209,23 +212,25 @@ def is_pvc_binding_enabled(config: KubeConfig) -> bool:
 
 
 def _add_process(
-    plane: ControlPlane, cast: ControllerRegistry, name: ProcessName, kinds: Iterable[str] = ()
+    plane: ControlPlane, registry: ControllerRegistry, name: ProcessName, kinds: Iterable[str] = ()
 ) -> ControlPlane:
     """Add and start a process, with an informer for each stream that it watches.
 
     ``kinds`` are the kinds that the state contains or that its users may create. Processes are
     assigned round-robin to the API servers, excluding those reserved for external clients.
     """
-    controller = cast[name]
+    controller = registry[name]
     informers = plane.informers
-    may_come = (e for e in controller.may_watch if _needs_informer(plane.config, cast, kinds, e))
-    streams = (*controller.watches, *may_come)
+    optional_streams = (
+        e for e in controller.may_watch if _needs_informer(plane.config, registry, kinds, e)
+    )
+    streams = (*controller.watches, *optional_streams)
     for stream in streams:
-        watching = informers.get(stream, FrozenMap())
-        informers = informers.set(stream, watching.set(name, Informer(connected=False)))
+        by_process = informers.get(stream, FrozenMap())
+        informers = informers.set(stream, by_process.set(name, Informer(connected=False)))
     servers = tuple(plane.servers)[: plane.config.api_servers]
-    elects = plane.config.controller_replicas > 1 and not controller.node and name != KUBECTL
-    candidacy = ElectionState(component_name_of(name), name) if elects else None
+    uses_election = plane.config.controller_replicas > 1 and not controller.node and name != KUBECTL
+    candidacy = ElectionState(component_name_of(name), name) if uses_election else None
     connected_to = servers[len(plane.names) % len(servers)]
     plane = evolve(
         plane,

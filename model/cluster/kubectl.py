@@ -1,8 +1,8 @@
 """kubectl: programs for user operations (scale, roll out, apply, delete, cordon, drain).
 
-Models ``kubectl``. A user operation is a program that runs outside kubectl's work queue.
-It reads the object, writes it back, and retries on a conflict. Each change is computed by its own
-function, which returns None if there is nothing to change.
+A user operation is a program that runs outside kubectl's work queue. It reads the object, writes it
+back, and retries on a conflict. Each change is computed by its own function, which returns None if
+there is nothing to change.
 
 A drain is a key in kubectl's queue: it cordons the node, lists its pods, evicts them, and retries
 until they are gone or the node is uncordoned. Pods that arrive on the node later are not evicted,
@@ -123,7 +123,7 @@ def cordon(node: str, unschedulable: bool) -> Reconciling:
 def _set_unschedulable(node: str, unschedulable: bool) -> Program[Effect, Any, Reconciled]:
     return (
         yield from _update_with_retry(
-            Node.kind, node, lambda now: with_unschedulable(now, unschedulable)
+            Node.kind, node, lambda stored: with_unschedulable(stored, unschedulable)
         )
     )
 
@@ -134,11 +134,11 @@ def _update_with_retry(
     """Read an object and write ``change(object)`` unless that is None, retrying on a conflict."""
     for _ in range(MAX_CONFLICT_ATTEMPTS):
         found: Response = yield Get(kind, key)
-        wanted = change(found.obj)
-        if wanted is None:
+        changed = change(found.obj)
+        if changed is None:
             break
         response: Response = yield (
-            Create(wanted) if found.obj is None else Update(wanted, found.resource_version)
+            Create(changed) if found.obj is None else Update(changed, found.resource_version)
         )
         if response.code != 409:
             break
@@ -167,7 +167,7 @@ def scale(name: str, replicas: int) -> Reconciling:
     """Run ``kubectl scale``. For ``name``, see :func:`parse_workload_name`."""
     return (
         yield from _update_with_retry(
-            *parse_workload_name(name), lambda now: with_replica_count(now, replicas)
+            *parse_workload_name(name), lambda stored: with_replica_count(stored, replicas)
         )
     )
 
@@ -184,7 +184,7 @@ def set_image(name: str, image: str) -> Reconciling:
     """Run ``kubectl set image``. For ``name``, see :func:`parse_workload_name`."""
     return (
         yield from _update_with_retry(
-            *parse_workload_name(name), lambda now: with_container_image(now, image)
+            *parse_workload_name(name), lambda stored: with_container_image(stored, image)
         )
     )
 
@@ -207,7 +207,7 @@ def apply(wanted: Any) -> Reconciling:
     """Run ``kubectl apply``: create the object, or update it to match the manifest."""
     return (
         yield from _update_with_retry(
-            wanted.kind, key_of(wanted), lambda now: merge_applied_manifest(now, wanted)
+            wanted.kind, key_of(wanted), lambda stored: merge_applied_manifest(stored, wanted)
         )
     )
 
@@ -217,7 +217,10 @@ CONTROLLER_SET_FIELDS = ("claimRef", "volumeName")
 
 
 def merge_applied_manifest(there: Any, wanted: Any) -> Any:
-    """Return the result of applying ``wanted`` to the stored object, or None if it is unchanged."""
+    """Return the result of applying a manifest, or None if nothing changes.
+
+    ``there`` is the stored object, or None if it does not exist. ``wanted`` is the manifest.
+    """
     if there is None:
         return wanted
     wanted = _with_cluster_set_fields(there, prepare_for_storage(wanted))
@@ -230,24 +233,24 @@ def merge_applied_manifest(there: Any, wanted: Any) -> Any:
     return None if changed == there else changed
 
 
-def _with_cluster_set_fields(stored: Any, wanted: Any) -> Any:
+def _with_cluster_set_fields(stored: Any, manifest: Any) -> Any:
     """Return the manifest with the fields that the cluster has set on the stored object.
 
     These are a claim's volume, a volume's claim, and the selector that the API server generated for
     a Job.
     """
-    if isinstance(wanted, Job) and wanted.spec.selector is None:
-        template = wanted.spec.template
+    if isinstance(manifest, Job) and manifest.spec.selector is None:
+        template = manifest.spec.template
         labels = stored.spec.template.labels.update(template.labels)
         template = evolve(template, metadata=evolve(template.metadata, labels=labels))
-        spec = evolve(wanted.spec, selector=stored.spec.selector, template=template)
-        return evolve(wanted, spec=spec)
+        spec = evolve(manifest.spec, selector=stored.spec.selector, template=template)
+        return evolve(manifest, spec=spec)
     stored_rest = getattr(getattr(stored, "spec", None), "rest", None) or FrozenMap()
     kept = {name: stored_rest[name] for name in CONTROLLER_SET_FIELDS if name in stored_rest}
     if not kept:
-        return wanted
-    rest = FrozenMap(kept).update(wanted.spec.rest)
-    return evolve(wanted, spec=evolve(wanted.spec, rest=rest))
+        return manifest
+    rest = FrozenMap(kept).update(manifest.spec.rest)
+    return evolve(manifest, spec=evolve(manifest.spec, rest=rest))
 
 
 @program

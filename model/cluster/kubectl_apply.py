@@ -4,6 +4,9 @@ Models kubectl/pkg/cmd/apply, and ``CreateThreeWayMergePatch`` of apimachinery/p
 apply keeps the manifest in an annotation. Its patch sets the fields in which the live object
 differs from the new manifest, and removes those that only the previous manifest had. Fields that
 others have set are preserved. Server-side apply sends the manifest, and is forced.
+
+Throughout, ``wanted`` is the new manifest, and ``how`` is the patch type: ``merge`` or
+``strategic`` for client-side apply, ``apply`` for server-side apply.
 """
 
 from __future__ import annotations
@@ -62,8 +65,8 @@ def is_applied(stored: Any, wanted: Any, how: str) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def _is_applied(stored: IdentityKey[Any], wanted: IdentityKey[Any], how: str) -> bool:
-    return is_noop_patch(build_apply_patch(stored.it, wanted.it, how), stored.it)
+def _is_applied(stored: IdentityKey[Any], wanted: IdentityKey[Any], patch_type: str) -> bool:
+    return is_noop_patch(build_apply_patch(stored.it, wanted.it, patch_type), stored.it)
 
 
 def as_created_by_apply(wanted: Any, how: str, now: Moment) -> Any:
@@ -91,6 +94,7 @@ def build_apply_patch(stored: Any, wanted: Any, how: str) -> Patch:
         LAST_APPLIED_ANNOTATION: to_canonical_json(manifest)
     }
     manifest["metadata"]["annotations"] = annotations
+    # A kind without a Go struct, such as a custom kind, falls back to a JSON merge patch.
     type, how = (struct, how) if struct and how == "strategic" else ("any", "merge")
     body = three_way_patch(previous, manifest, encode_object(stored), type)
     return Patch(
@@ -102,12 +106,12 @@ def build_apply_patch(stored: Any, wanted: Any, how: str) -> Patch:
     )
 
 
-def _manifest_json(wanted: Any) -> JsonObject:
+def _manifest_json(obj: Any) -> JsonObject:
     """Return the manifest as JSON, with its defaults so that the next apply can remove them."""
-    row = kind_by_name(wanted.kind)
-    data = encode_object(prepare_for_storage(wanted))
-    data = {"apiVersion": row.api_version, "kind": row.kind} | data
-    if row.has_status:
+    kind_info = kind_by_name(obj.kind)
+    data = encode_object(prepare_for_storage(obj))
+    data = {"apiVersion": kind_info.api_version, "kind": kind_info.kind} | data
+    if kind_info.has_status:
         data.pop("status", None)
     for name in _SERVER_SET_METADATA:
         data["metadata"].pop(name, None)
@@ -129,8 +133,10 @@ def three_way_patch(
             and isinstance(current, dict)
             and "replace" not in field.strategy
         ):
-            inner = _object_patch(old if isinstance(old, dict) else {}, value, current, field)
-            patch |= {key: inner} if inner else {}
+            nested_patch = _object_patch(
+                old if isinstance(old, dict) else {}, value, current, field
+            )
+            patch |= {key: nested_patch} if nested_patch else {}
         elif isinstance(value, list) and isinstance(current, list) and "merge" in field.strategy:
             patch |= _list_patch(key, old if isinstance(old, list) else [], value, current, field)
         elif value != current:
@@ -167,15 +173,20 @@ def _list_patch(
         {item.get(key): item for item in each} for each in (previous, wanted, live)
     )
     items = []
-    for mark, item in new.items():
-        if mark not in current:
+    for merge_value, item in new.items():
+        if merge_value not in current:
             items.append(item)
-        elif inner := _object_patch(old.get(mark, {}), item, current[mark], field):
-            items.append(inner | {key: mark})
-    gone = (mark for mark in old if mark not in new and mark in current)
-    items += [{key: mark, PATCH_DIRECTIVE: "delete"} for mark in gone]
-    if not items and list(new) == [mark for mark in current if mark in new]:
+        elif nested_patch := _object_patch(
+            old.get(merge_value, {}), item, current[merge_value], field
+        ):
+            items.append(nested_patch | {key: merge_value})
+    removed_values = (
+        merge_value for merge_value in old if merge_value not in new and merge_value in current
+    )
+    items += [{key: merge_value, PATCH_DIRECTIVE: "delete"} for merge_value in removed_values]
+    # No item has changed, and the manifest's items are already in the same order.
+    if not items and list(new) == [merge_value for merge_value in current if merge_value in new]:
         return {}
-    return {SET_ELEMENT_ORDER + name: [{key: mark} for mark in new]} | (
+    return {SET_ELEMENT_ORDER + name: [{key: merge_value} for merge_value in new]} | (
         {name: items} if items else {}
     )

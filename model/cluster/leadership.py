@@ -5,8 +5,9 @@ programs (``client/leader_election.py``). A leader that fails to renew its lease
 the deadline and drops its work in progress, like a real one, which has a separate timer for that
 deadline. A leader that keeps working past the deadline is the fault :class:`MissDeadline`.
 
-A process thus decides for itself whether it leads, and can disagree with the Lease (K1). With
-elections, at most ten seconds pass in one step (``clock.py``).
+A process thus decides for itself whether it leads, and can disagree with the Lease: if the response
+to a renewal is delayed, two replicas can lead at once (anomaly K1 in ``docs/reference/bugs.md``).
+With elections, at most ten seconds pass in one step (``clock.py``).
 """
 
 from __future__ import annotations
@@ -114,29 +115,34 @@ def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
 
 def terminate_expired_leaders(cast: ControllerRegistry, plane: ControlPlane) -> ClusterTransition:
     """Terminate every leader that has not renewed its lease by the deadline."""
-    seen: list[Observation] = []
-    for each in leaders(plane):
-        if each.until is not None and each.until <= plane.clock:
-            plane = terminate_process(cast, plane, each.name)
-            seen.append(StoppedLeading(each.name, "it did not renew its Lease before the deadline"))
-    return Transition(plane, tuple(seen))
+    observations: list[Observation] = []
+    for leader in leaders(plane):
+        if leader.until is not None and leader.until <= plane.clock:
+            plane = terminate_process(cast, plane, leader.name)
+            observations.append(
+                StoppedLeading(leader.name, "it did not renew its Lease before the deadline")
+            )
+    return Transition(plane, tuple(observations))
 
 
 def _stop_leader(
-    cast: ControllerRegistry, plane: ControlPlane, action: StopLeader
+    registry: ControllerRegistry, plane: ControlPlane, action: StopLeader
 ) -> ClusterTransition:
     """Restart a leader, leaving its request to release the lease still to be sent."""
-    controller = cast[action.process]
-    before = plane.processes[action.process].candidacy
-    plane = start_process(terminate_process(cast, plane, action.process), controller)
-    moved = spawn_in_process(plane, controller, LEADER_ELECTION_KEY, release_lease, (before,))
-    seen = StoppedLeading(action.process, "it was shut down")
-    return Transition(moved.state, (seen, *moved.observed))
+    controller = registry[action.process]
+    candidacy = plane.processes[action.process].candidacy
+    plane = start_process(terminate_process(registry, plane, action.process), controller)
+    transition = spawn_in_process(
+        plane, controller, LEADER_ELECTION_KEY, release_lease, (candidacy,)
+    )
+    stopped = StoppedLeading(action.process, "it was shut down")
+    return Transition(transition.state, (stopped, *transition.observed))
 
 
 def _miss_renew_deadline(plane: ControlPlane, action: MissDeadline) -> ClusterTransition:
     process, end = plane.processes[action.process], plane.clock + RENEWAL_HANG_SECONDS
     assert process.candidacy is not None
+    # Postpone both the next attempt and the renew deadline to the end of the hang.
     hanging = evolve(process.candidacy, again=end, until=end)
     return Transition(with_process(plane, evolve(process, candidacy=hanging)))
 
@@ -147,13 +153,15 @@ def _why_not_stop_leader(plane: ControlPlane, action: StopLeader | MissDeadline)
 
 
 def _why_not_miss_deadline(plane: ControlPlane, action: MissDeadline) -> str | None:
-    renews = any(
+    is_renewing = any(
         each.key == LEADER_ELECTION_KEY for each in plane.processes[action.process].running.values()
     )
-    return "the process is renewing its Lease" if renews else _why_not_stop_leader(plane, action)
+    return (
+        "the process is renewing its Lease" if is_renewing else _why_not_stop_leader(plane, action)
+    )
 
 
-def _process_domains(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
+def _process_choices(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
     return (plane.names,)
 
 
@@ -170,7 +178,7 @@ def leadership_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]
         Rule(
             Campaign,
             on_campaign,
-            _process_domains,
+            _process_choices,
             why_not_campaign,
             weight=16,
             allowed=is_leader_election_enabled,
@@ -179,14 +187,14 @@ def leadership_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]
             "stop leader",
             StopLeader,
             lambda plane, action: _stop_leader(cast, plane, action),
-            _process_domains,
+            _process_choices,
             _why_not_stop_leader,
         ),
         fault_rule(
             MISS_DEADLINE_FAULT,
             MissDeadline,
             _miss_renew_deadline,
-            _process_domains,
+            _process_choices,
             _why_not_miss_deadline,
         ),
     )

@@ -117,6 +117,7 @@ def _end_quiet_period(plane: ControlPlane, action: LeaveAlone) -> Transition[Con
 def operator_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for :class:`LeaveAlone` and :class:`UseMock`, which no driver generates."""
     return (
+        # One empty domain per field of the action, so that a driver has no value to choose.
         Rule(LeaveAlone, _end_quiet_period, lambda plane: ((),) * len(fields(LeaveAlone))),
         Rule(UseMock, _record_mock_call, lambda plane: ((),) * len(fields(UseMock))),
     )

@@ -1,8 +1,9 @@
 """Normal work of the processes, as actions: receive, reconcile, send, catch up, pass time.
 
-Each action's class, guard and step function are defined here. Processes are named as in
-``ControlPlane.names``, informers as in ``ControlPlane.streams``. A kubelet on a partitioned node
-keeps working from its cache, but neither sends nor receives.
+Each action's class, guard and step function are defined here. A guard (``why_not``) returns the
+reason why the action is not enabled, or None. A ``weight`` sets how often a random run picks the
+action. Processes are named as in ``ControlPlane.names``, informers as in ``ControlPlane.streams``.
+A kubelet on a partitioned node keeps working from its cache, but neither sends nor receives.
 """
 
 from __future__ import annotations
@@ -31,6 +32,8 @@ from wavetank.model.values import frozen
 
 ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
+"""The values that a driver can choose from, one sequence per field of an action."""
+
 
 MAX_CATCH_UP_RECONCILES = 24
 """Maximum number of reconciles in one :class:`CatchUp`."""
@@ -132,7 +135,7 @@ def _node_of_process(process: ProcessName) -> NodeName:
     return process.removeprefix("kubelet-").removeprefix("kube-proxy-")
 
 
-def _process_domains(plane: ControlPlane) -> Domains:
+def _process_choices(plane: ControlPlane) -> Domains:
     return (plane.names,)
 
 
@@ -146,7 +149,7 @@ def _queued_key_names(plane: ControlPlane, process: ProcessName) -> tuple[str, .
     return ("", *map(str, idle_queued_keys(plane.processes[process])[1:]))
 
 
-def _reconcile_domains(plane: ControlPlane) -> Domains:
+def _reconcile_choices(plane: ControlPlane) -> Domains:
     return (plane.names, UnboundedDomain(partial(_queued_key_names, plane)))
 
 
@@ -159,7 +162,7 @@ def _reconcile_candidates(plane: ControlPlane) -> Iterator[Action]:
     )
 
 
-def _informer_domains(plane: ControlPlane) -> Domains:
+def _informer_choices(plane: ControlPlane) -> Domains:
     return (plane.streams,)
 
 
@@ -180,9 +183,9 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
         return "the watch is still open"
     if not plane.processes[name].up:
         return "the process is down"
-    why = _why_not_list(plane, name, stream)
-    if why is not None:
-        return why
+    reason = _why_not_list(plane, name, stream)
+    if reason is not None:
+        return reason
     return (
         "the node is partitioned from the API server"
         if is_process_partitioned(plane, name)
@@ -192,21 +195,19 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
 
 def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str | None:
     """Return why a list is impossible. It must never be older than what the process has seen."""
-    served = plane.cache_for(process)
-    if served is None:
+    cache = plane.cache_for(process)
+    if cache is None:
         return "the API server is down"
     position = plane.informers[stream][process].position
     return (
-        "the API server's cache is older than the informer's"
-        if served.revision < position
-        else None
+        "the API server's cache is older than the informer's" if cache.revision < position else None
     )
 
 
 def _why_not_reconcile(
-    cast: ControllerRegistry, plane: ControlPlane, action: Reconcile
+    registry: ControllerRegistry, plane: ControlPlane, action: Reconcile
 ) -> str | None:
-    return _why_not_reconcile_key(cast[action.process], plane, action.key)
+    return _why_not_reconcile_key(registry[action.process], plane, action.key)
 
 
 def _why_not_reconcile_key(
@@ -214,13 +215,13 @@ def _why_not_reconcile_key(
 ) -> str | None:
     """Return why the process cannot reconcile ``key`` (or any key). It must have listed first."""
     name, informers = controller.name, plane.informers
-    why = why_not_reconcile(controller, plane.processes[name], key)
-    for stream in () if why else plane.watched_by(controller):
+    reason = why_not_reconcile(controller, plane.processes[name], key)
+    for stream in () if reason else plane.watched_by(controller):
         if not informers[stream][name].position:
             return "the informer caches have not synced yet"
-    if why is None and plane.config.timely_heartbeats and awaits_heartbeat(controller, plane):
+    if reason is None and plane.config.timely_heartbeats and awaits_heartbeat(controller, plane):
         return "it is waiting for the heartbeat of a healthy node"
-    return why
+    return reason
 
 
 def why_not_send_request(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
@@ -273,11 +274,13 @@ def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
     )
 
 
-def _why_not_catch_up(cast: ControllerRegistry, plane: ControlPlane, action: CatchUp) -> str | None:
+def _why_not_catch_up(
+    registry: ControllerRegistry, plane: ControlPlane, action: CatchUp
+) -> str | None:
     name = action.process
     if not plane.processes[name].up:
         return "the process is down"
-    if not _has_pending_work(cast[name], plane):
+    if not _has_pending_work(registry[name], plane):
         return "the process has no pending work"
     return (
         "the node is partitioned from the API server"
@@ -304,6 +307,7 @@ def _has_pending_work(controller: Controller, plane: ControlPlane) -> bool:
 
 @lru_cache(4096)
 def _first_program_actions(name: ProcessName) -> tuple[ReceiveAnswer, Send]:
+    """Return the cached actions that receive and send for a process's first program."""
     return ReceiveAnswer(name), Send(name)
 
 
@@ -312,13 +316,19 @@ def _receive_event_action(name: ProcessName, stream: str) -> Receive:
     return Receive(f"{name}/{stream}")
 
 
-_reconciling = lru_cache(4096)(Reconcile)
+_reconcile_action = lru_cache(4096)(Reconcile)
 
 
 def _catch_up(
-    cast: ControllerRegistry, plane: ControlPlane, action: CatchUp
+    registry: ControllerRegistry, plane: ControlPlane, action: CatchUp
 ) -> Steps[ControlPlane]:
-    controller = cast[action.process]
+    """Yield the primitive actions of a :class:`CatchUp`.
+
+    The API server and the informers receive their events, and the process campaigns if that is due.
+    It then reconciles each queued key at most once, sending its requests and receiving the
+    responses.
+    """
+    controller = registry[action.process]
     name = controller.name
     server = plane.connections[name]
     plane = yield from etcd_catch_up_actions(plane, server)
@@ -329,33 +339,34 @@ def _catch_up(
         campaign = Campaign(name)
         if why_not_campaign(plane, campaign) is None:
             plane = yield campaign
-    tried: set[Hashable] = set()
+    reconciled: set[Hashable] = set()
     for _ in range(MAX_CATCH_UP_RECONCILES):
         while plane.processes[name].running:
-            hearing, sending = _first_program_actions(name)
-            if PROGRAMS_WITH_RESPONSE.refuse(plane, hearing) is None:
-                plane = yield hearing
-            elif PROGRAMS_WITH_REQUEST.refuse(plane, sending) is None:
-                plane = yield sending
+            receive_answer, send = _first_program_actions(name)
+            if PROGRAMS_WITH_RESPONSE.refuse(plane, receive_answer) is None:
+                plane = yield receive_answer
+            elif PROGRAMS_WITH_REQUEST.refuse(plane, send) is None:
+                plane = yield send
             else:
                 break
         process = plane.processes[name]
         if not process.queue or _why_not_reconcile_key(controller, plane) is not None:
             break
-        key = next(filterfalse(tried.__contains__, idle_queued_keys(process)), None)
+        key = next(filterfalse(reconciled.__contains__, idle_queued_keys(process)), None)
         if key is not None and controller.pop is not None and len(process.queue) > 1:
-            keys = tuple(sorted(idle_queued_keys(process), key=tried.__contains__))
+            # Offer the keys that have not been reconciled yet first.
+            keys = tuple(sorted(idle_queued_keys(process), key=reconciled.__contains__))
             key = controller.pop(process.memory, plane.view(controller), keys)
-        if key is None or key in tried:
+        if key is None or key in reconciled:
             break
-        tried.add(key)
-        plane = yield _reconciling(name, str(key))
+        reconciled.add(key)
+        plane = yield _reconcile_action(name, str(key))
 
 
 def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
     """Return the rules for the normal work of processes."""
 
-    def on_informer(plane: ControlPlane, action: Receive) -> ClusterTransition:
+    def on_receive(plane: ControlPlane, action: Receive) -> ClusterTransition:
         name, stream = split_informer_name(action.informer)
         return deliver_watch_event(plane, cast[name], stream)
 
@@ -366,9 +377,9 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
     def on_answer(plane: ControlPlane, action: ReceiveAnswer) -> ClusterTransition:
         number = PROGRAMS_WITH_RESPONSE.number(plane, action)
         assert number is not None
-        late = plane.processes[action.process].running[number].answer
-        assert late is not None
-        return deliver_api_response(plane, cast[action.process], number, late)
+        response = plane.processes[action.process].running[number].answer
+        assert response is not None
+        return deliver_api_response(plane, cast[action.process], number, response)
 
     def on_send(plane: ControlPlane, action: Send) -> ClusterTransition:
         number = PROGRAMS_WITH_REQUEST.number(plane, action)
@@ -382,16 +393,16 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
         Schedule(
             CatchUp,
             lambda plane, action: _catch_up(cast, plane, action),
-            _process_domains,
+            _process_choices,
             lambda plane, action: _why_not_catch_up(cast, plane, action),
             weight=24,
             sure=True,
         ),
-        Rule(Receive, on_informer, _informer_domains, _why_not_receive, weight=12),
+        Rule(Receive, on_receive, _informer_choices, _why_not_receive, weight=12),
         Rule(
             Reconcile,
             lambda plane, action: start_reconcile(plane, cast[action.process], action.key),
-            _reconcile_domains,
+            _reconcile_choices,
             lambda plane, action: _why_not_reconcile(cast, plane, action),
             weight=8,
             candidates=_reconcile_candidates,
@@ -412,8 +423,8 @@ def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
             weight=2,
             candidates=PROGRAMS_WITH_RESPONSE.candidates(ReceiveAnswer),
         ),
-        Rule(Relist, on_relist, _informer_domains, _why_not_relist, weight=2),
-        Rule(Restart, on_restart, _process_domains, _why_not_restart, weight=2),
+        Rule(Relist, on_relist, _informer_choices, _why_not_relist, weight=2),
+        Rule(Restart, on_restart, _process_choices, _why_not_restart, weight=2),
         *clock_rules(cast),
         *leadership_rules(cast),
     )

@@ -37,8 +37,8 @@ def process_environment(plane: ControlPlane, controller: Controller) -> ProcessE
     machine = plane.machines[controller.node] if controller.node else None
     synced = None
     tracks, reads = controller.tracks_its_writes, controller.reads_its_writes
-    waits = tracks or (reads and plane.config.stale_controller_consistency)
-    if waits and not plane.is_real(controller.name):
+    waits_for_writes = tracks or (reads and plane.config.stale_controller_consistency)
+    if waits_for_writes and not plane.is_real(controller.name):
         synced = tuple([plane.synced(controller.name, s) for s in plane.watched_by(controller)])
     return ProcessEnvironment(plane.view(controller), machine, synced, tracks)
 
@@ -46,10 +46,10 @@ def process_environment(plane: ControlPlane, controller: Controller) -> ProcessE
 def start_reconcile(plane: ControlPlane, controller: Controller, key: str) -> ClusterTransition:
     """Take the key named ``key`` from the process's work queue and start reconciling it."""
     process = plane.processes[controller.name]
-    stepped = steps.reconcile_queued_key(
+    result = steps.reconcile_queued_key(
         controller, process, process_environment(plane, controller), key
     )
-    return _apply_process_step(plane, controller, stepped)
+    return _apply_process_step(plane, controller, result)
 
 
 def spawn_in_process(
@@ -62,8 +62,8 @@ def spawn_in_process(
     """Start a program in the process, outside its work queue."""
     process = plane.processes[controller.name]
     environment = process_environment(plane, controller)
-    stepped = steps.spawn_program(process, environment, key, function, arguments, beside=True)
-    return _apply_process_step(plane, controller, stepped)
+    result = steps.spawn_program(process, environment, key, function, arguments, beside=True)
+    return _apply_process_step(plane, controller, result)
 
 
 def deliver_or_queue_response(
@@ -74,7 +74,10 @@ def deliver_or_queue_response(
     seen: Observations,
     answered: bool,
 ) -> ClusterTransition:
-    """Deliver a response to its program if ``answered`` is set; otherwise leave it in flight."""
+    """Deliver a response to its program if ``answered`` is set, or leave it in flight.
+
+    ``seen`` are the step's observations so far.
+    """
     if answered:
         return deliver_api_response(plane, controller, number, response, seen)
     process = plane.processes[controller.name]
@@ -90,12 +93,15 @@ def deliver_api_response(
     response: Response,
     seen: Observations = (),
 ) -> ClusterTransition:
-    """Resume a program with the response to its request."""
+    """Resume the program with this ``number`` with the response to its request.
+
+    ``seen`` are the step's observations so far.
+    """
     process = plane.processes[controller.name]
-    stepped = steps.resume_with_response(
+    result = steps.resume_with_response(
         process, process_environment(plane, controller), number, response
     )
-    return _apply_process_step(plane, controller, stepped, seen)
+    return _apply_process_step(plane, controller, result, seen)
 
 
 def crash_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
@@ -124,9 +130,9 @@ def fire_due_timers(plane: ControlPlane) -> ControlPlane:
         plane = _exit_due_containers(plane)
     woken = {}
     for name, process in plane.processes.items():
-        now_due = enqueue_due_keys(process, plane.now(process))
-        if now_due is not process:
-            woken[name] = now_due
+        updated = enqueue_due_keys(process, plane.now(process))
+        if updated is not process:
+            woken[name] = updated
     return evolve(plane, processes=plane.processes.update(woken)) if woken else plane
 
 
@@ -135,9 +141,9 @@ def _exit_due_containers(plane: ControlPlane) -> ControlPlane:
     machines, woken = {}, {}
     for node, machine in plane.machines.items():
         kubelet = plane.processes[kubelet_process_name(node)]
-        machines[node], concerned = exit_due_containers(machine, plane.now(kubelet))
-        if concerned and kubelet.up:
-            queue = enqueue(kubelet.queue, (sandbox.key for sandbox in concerned))
+        machines[node], affected = exit_due_containers(machine, plane.now(kubelet))
+        if affected and kubelet.up:
+            queue = enqueue(kubelet.queue, (sandbox.key for sandbox in affected))
             woken[kubelet.name] = evolve(kubelet, queue=queue)
     if not woken and all(machines[node] is each for node, each in plane.machines.items()):
         return plane
@@ -150,12 +156,15 @@ def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
 
 
 def _apply_process_step(
-    plane: ControlPlane, controller: Controller, stepped: ProcessStepResult, seen: Observations = ()
+    plane: ControlPlane,
+    controller: Controller,
+    result: ProcessStepResult,
+    observations: Observations = (),
 ) -> ClusterTransition:
-    process, machine = stepped.process, stepped.machine
+    process, machine = result.process, result.machine
     processes = plane.processes.set(process.name, process)
-    seen += stepped.observed
+    observations += result.observed
     if machine is None or machine is plane.machines[controller.node]:
-        return Transition(evolve(plane, processes=processes), seen)
+        return Transition(evolve(plane, processes=processes), observations)
     machines = plane.machines.set(controller.node, machine)
-    return Transition(evolve(plane, processes=processes, machines=machines), seen)
+    return Transition(evolve(plane, processes=processes, machines=machines), observations)

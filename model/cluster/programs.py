@@ -39,8 +39,10 @@ def waiting_program_numbers(plane: ControlPlane, process: ProcessName) -> Iterab
 
 
 def program_name_of(plane: ControlPlane, process: ProcessName, number: int) -> str:
-    """Return the name that actions use for a program, or for a request that its program
-    abandoned.
+    """Return the name that actions use for a program.
+
+    An abandoned request has a negative number and no program, and is named ``given up 1``, and so
+    on.
     """
     running = plane.processes[process].running.get(number)
     return f"given up {-number}" if running is None else running.name
@@ -72,33 +74,34 @@ class ProgramSelector:
     def refuse(self, plane: ControlPlane, action: OfProgram) -> str | None:
         """Return why the action matches no eligible program, or None if it matches one."""
         process, key = action.process, action.key
-        why: str | None = self.nothing
+        reason: str | None = self.nothing
         for number in self.numbers(plane, process):
             if not key or program_name_of(plane, process, number) == key:
-                why = self.why_not(plane, process, number)
-                if why is None:
+                reason = self.why_not(plane, process, number)
+                if reason is None:
                     break
-        return why
+        return reason
 
     def there(self, plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
         """Return the names of the eligible programs, with "" standing for the first."""
         numbers = self.numbers(plane, process)
-        able = [n for n in numbers if self.why_not(plane, process, n) is None]
-        return ("", *(program_name_of(plane, process, n) for n in able[1:]))
+        eligible = [n for n in numbers if self.why_not(plane, process, n) is None]
+        return ("", *(program_name_of(plane, process, n) for n in eligible[1:]))
 
     def domains(self, plane: ControlPlane) -> tuple[Sequence[str], ...]:
         """Return the parameter domains of an action: process and key."""
         return (plane.names, UnboundedDomain(partial(self.there, plane)))
 
     def candidates(self, action: type[OfProgram]) -> Callable[[ControlPlane], Iterator[Action]]:
-        """Return a candidate generator that yields one action per eligible program, of which few
-        exist.
+        """Return a generator function that yields one action per eligible program.
+
+        Few programs are eligible at any time.
         """
 
-        def listed(plane: ControlPlane) -> Iterator[Action]:
+        def generate(plane: ControlPlane) -> Iterator[Action]:
             for process in plane.names:
                 for _ in self.numbers(plane, process):  # if there is any
                     yield from [action(process, key) for key in self.there(plane, process)]
                     break
 
-        return listed
+        return generate

@@ -145,12 +145,12 @@ def _taint_operation(
     plane: ControlPlane, action: TaintNode | UntaintNode
 ) -> KubectlOperation | None:
     node = plane.object(Node.kind, action.node)
-    wanted, keys = isinstance(action, TaintNode), {each.key for each in plane.config.taints}
-    if node is None or any(each.key in keys for each in node.spec.taints) is wanted:
+    is_adding, keys = isinstance(action, TaintNode), {each.key for each in plane.config.taints}
+    if node is None or any(each.key in keys for each in node.spec.taints) is is_adding:
         return None
     others = tuple(each for each in node.spec.taints if each.key not in keys)
-    taints = (*others, *plane.config.taints) if wanted else others
-    return _apply_operation(evolve(node, spec=evolve(node.spec, taints=taints)))
+    taints = (*others, *plane.config.taints) if is_adding else others
+    return _kubectl_apply_operation(evolve(node, spec=evolve(node.spec, taints=taints)))
 
 
 def _label_node_operation(plane: ControlPlane, action: LabelNode) -> KubectlOperation | None:
@@ -159,7 +159,7 @@ def _label_node_operation(plane: ControlPlane, action: LabelNode) -> KubectlOper
         return None
     (key, _, value), labels = action.label.partition("="), node.metadata.labels
     labels = labels.discard(key) if labels.get(key) == value else labels.set(key, value)
-    return _apply_operation(evolve(node, metadata=evolve(node.metadata, labels=labels)))
+    return _kubectl_apply_operation(evolve(node, metadata=evolve(node.metadata, labels=labels)))
 
 
 def _node_selector_labels(plane: ControlPlane) -> tuple[str, ...]:
@@ -175,24 +175,28 @@ def _remove_labels_operation(plane: ControlPlane, action: TakeLabels) -> Kubectl
     pod = plane.object(Pod.kind, action.pod)
     if pod is None or is_deleting(pod) or not pod.metadata.labels:
         return None
-    return _apply_operation(evolve(pod, metadata=evolve(pod.metadata, labels=FrozenMap())))
+    return _kubectl_apply_operation(evolve(pod, metadata=evolve(pod.metadata, labels=FrozenMap())))
 
 
 def _rollback_operation(plane: ControlPlane, action: RollBack) -> KubectlOperation | None:
     deployment = plane.object(Deployment.kind, action.deployment)
     if deployment is None or deployment.spec.paused:
         return None
-    every = iter(plane.objects(ReplicaSet.kind))
-    owned: tuple[Any, ...] = tuple(objects_controlled_by(every, deployment.metadata.uid))
+    replica_sets = iter(plane.objects(ReplicaSet.kind))
+    owned: tuple[Any, ...] = tuple(objects_controlled_by(replica_sets, deployment.metadata.uid))
     if len(owned) < 2:
         return None
-    before = sorted(owned, key=_replica_set_revision)[-2].spec.template
+    previous = sorted(owned, key=_replica_set_revision)[-2].spec.template
     template = evolve(
-        deployment.spec.template, metadata=_metadata_without_hash_label(before), spec=before.spec
+        deployment.spec.template,
+        metadata=_metadata_without_hash_label(previous),
+        spec=previous.spec,
     )
     if template == deployment.spec.template:
         return None
-    return _apply_operation(evolve(deployment, spec=evolve(deployment.spec, template=template)))
+    return _kubectl_apply_operation(
+        evolve(deployment, spec=evolve(deployment.spec, template=template))
+    )
 
 
 def _replica_set_revision(rs: ReplicaSet) -> int:
@@ -207,11 +211,15 @@ def _metadata_without_hash_label(template: PodTemplate) -> ObjectMeta:
 def _delete_with_policy_operation(
     plane: ControlPlane, action: DeleteWith
 ) -> KubectlOperation | None:
-    wanted = configured_objects_by_name(plane.config).get(action.obj)
-    now = None if wanted is None else plane.stored_object(wanted.kind, key_of(wanted))
-    if now is None or is_deleting(now):
+    configured = configured_objects_by_name(plane.config).get(action.obj)
+    stored = (
+        None if configured is None else plane.stored_object(configured.kind, key_of(configured))
+    )
+    if stored is None or is_deleting(stored):
         return None
-    return KubectlOperation(delete, (now.kind, key_of(now), None, action.propagation), key_of(now))
+    return KubectlOperation(
+        delete, (stored.kind, key_of(stored), None, action.propagation), key_of(stored)
+    )
 
 
 def with_cpu_load(target: Any, scaler: HorizontalPodAutoscaler, pods: int) -> Any:
@@ -239,13 +247,17 @@ def _set_load_operation(plane: ControlPlane, action: PutLoad) -> KubectlOperatio
         if scaler.metadata.namespace == workload.metadata.namespace and (
             (target.kind, target.name) == (kind, workload.metadata.name)
         ):
-            wanted = with_cpu_load(workload, scaler, action.pods)
-            return None if wanted is None or wanted == workload else _apply_operation(wanted)
+            annotated = with_cpu_load(workload, scaler, action.pods)
+            return (
+                None
+                if annotated is None or annotated == workload
+                else _kubectl_apply_operation(annotated)
+            )
     return None
 
 
-def _apply_operation(wanted: Any) -> KubectlOperation:
-    return KubectlOperation(apply, (wanted,), key_of(wanted))
+def _kubectl_apply_operation(obj: Any) -> KubectlOperation:
+    return KubectlOperation(apply, (obj,), key_of(obj))
 
 
 def _why_not_decommission(plane: ControlPlane, action: SwitchOff) -> str | None:
@@ -257,18 +269,18 @@ def _why_not_decommission(plane: ControlPlane, action: SwitchOff) -> str | None:
 
 
 def _decommission_node(
-    cast: ControllerRegistry, plane: ControlPlane, action: SwitchOff
+    registry: ControllerRegistry, plane: ControlPlane, action: SwitchOff
 ) -> ClusterTransition:
     """Power off a machine, and delete its Node object as a cloud provider would."""
-    moved = power_off_node(cast, plane, action.node, "the node was removed")
-    machine = evolve(moved.state.machines[action.node], gone=True)
-    plane = evolve(moved.state, machines=moved.state.machines.set(action.node, machine))
+    powered_off = power_off_node(registry, plane, action.node, "the node was removed")
+    machine = evolve(powered_off.state.machines[action.node], gone=True)
+    plane = evolve(powered_off.state, machines=powered_off.state.machines.set(action.node, machine))
     deletion = KubectlOperation(delete, (Node.kind, action.node, None), action.node)
-    deleted = start_user_operation(cast, plane, deletion)
-    return Transition(deleted.state, (*moved.observed, *deleted.observed))
+    deleted = start_user_operation(registry, plane, deletion)
+    return Transition(deleted.state, (*powered_off.observed, *deleted.observed))
 
 
-def _node_domains(plane: ControlPlane) -> Domains:
+def _node_choices(plane: ControlPlane) -> Domains:
     return (plane.nodes,)
 
 
@@ -288,13 +300,14 @@ def _can_decommission_nodes(plane: ControlPlane) -> bool:
 def rare_user_operation_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for the less common user operations."""
 
-    def names(plane: ControlPlane) -> Domains:
+    def deletion_choices(plane: ControlPlane) -> Domains:
         return (tuple(configured_objects_by_name(plane.config)), PROPAGATION_POLICIES)
 
-    def deployments(plane: ControlPlane) -> Domains:
+    def deployment_choices(plane: ControlPlane) -> Domains:
+        # Only a Deployment's name has no kind prefix, and so no space.
         return (tuple(name for name in scalable_workload_names(plane.config) if " " not in name),)
 
-    def loads(plane: ControlPlane) -> Domains:
+    def load_choices(plane: ControlPlane) -> Domains:
         return (scalable_workload_names(plane.config), LOAD_LEVELS)
 
     def pods(plane: ControlPlane) -> Domains:
@@ -306,16 +319,16 @@ def rare_user_operation_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPla
         )
 
     return (
-        rule(TaintNode, _taint_operation, _node_domains),
-        rule(UntaintNode, _taint_operation, _node_domains),
+        rule(TaintNode, _taint_operation, _node_choices),
+        rule(UntaintNode, _taint_operation, _node_choices),
         rule(TakeLabels, _remove_labels_operation, pods),
-        rule(RollBack, _rollback_operation, deployments),
-        rule(DeleteWith, _delete_with_policy_operation, names),
-        rule(PutLoad, _set_load_operation, loads),
+        rule(RollBack, _rollback_operation, deployment_choices),
+        rule(DeleteWith, _delete_with_policy_operation, deletion_choices),
+        rule(PutLoad, _set_load_operation, load_choices),
         Rule(
             SwitchOff,
             lambda plane, action: _decommission_node(cast, plane, action),
-            _node_domains,
+            _node_choices,
             _why_not_decommission,
             weight=1,
             allowed=_can_decommission_nodes,

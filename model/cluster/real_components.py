@@ -110,29 +110,42 @@ def real_component_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], 
 
         path, _, query = action.path.partition("?")
         agent = "kube-scheduler" if "scheduler" in action.process else "kube-controller-manager"
-        sent = HttpRequest(
+        request = HttpRequest(
             action.method, path, query, action.content_type, body=action.body, user_agent=agent
         )
         return spawn_in_process(
-            plane, cast[action.process], sent, _await_component_response, (to_typed_request(sent),)
+            plane,
+            cast[action.process],
+            request,
+            _await_component_response,
+            (to_typed_request(request),),
         )
 
     def fail(plane: ControlPlane, action: FailByItself) -> ClusterTransition:
-        seen = ComponentFailed(action.process, action.reason)
-        return Transition(terminate_process(cast, plane, action.process), (seen,))
+        observation = ComponentFailed(action.process, action.reason)
+        return Transition(terminate_process(cast, plane, action.process), (observation,))
 
     def compare(plane: ControlPlane, action: CompareReleases) -> ClusterTransition:
         return Transition(plane, (ReleasesCompared(action.release, action.outcome),))
 
-    def has_any(plane: ControlPlane) -> bool:
+    def has_real_components(plane: ControlPlane) -> bool:
         return bool(plane.config.real_components)
 
     return (
         Rule(
-            IssueRequest, issue, lambda plane: ((),) * 5, _why_not_component_action, allowed=has_any
+            # One empty domain per field of the action, so that no driver generates it.
+            IssueRequest,
+            issue,
+            lambda plane: ((),) * 5,
+            _why_not_component_action,
+            allowed=has_real_components,
         ),
         Rule(
-            FailByItself, fail, lambda plane: ((), ()), _why_not_component_action, allowed=has_any
+            FailByItself,
+            fail,
+            lambda plane: ((), ()),
+            _why_not_component_action,
+            allowed=has_real_components,
         ),
-        Rule(CompareReleases, compare, lambda plane: ((), ()), allowed=has_any),
+        Rule(CompareReleases, compare, lambda plane: ((), ()), allowed=has_real_components),
     )

@@ -2,7 +2,7 @@
 
 One round heals and restarts everything (API servers first), relists the lost watches and advances
 time by ten seconds. Then, twice: every process catches up, and containers become ready, finish
-terminating, or run to completion.
+terminating, or run to completion. Finally, every process catches up once more.
 
 An informer that has meanwhile fallen out of an API server's watch window relists before it catches
 up, as a reflector does immediately. Otherwise a cluster whose nodes renew more leases at once than
@@ -48,16 +48,18 @@ def _container_action_inputs(plane: ControlPlane) -> tuple[tuple[ObjectKey, ...]
 
 @memoize_last_call
 def _pod_keys(machines: Mapping[NodeName, Machine], pods: tuple[Any, ...]) -> tuple[ObjectKey, ...]:
-    here = {box.key for machine in machines.values() for box in machine.pods.values()}
-    return tuple(dict.fromkeys((*sorted(here), *map(key_of, pods))))
+    on_machines = {
+        sandbox.key for machine in machines.values() for sandbox in machine.pods.values()
+    }
+    return tuple(dict.fromkeys((*sorted(on_machines), *map(key_of, pods))))
 
 
 @lru_cache(64)
-def _container_actions(pods: tuple[ObjectKey, ...], may_end: bool) -> tuple[Action, ...]:
-    happens: tuple[type[OfPod], ...] = (StopContainer, BecomeReady)
-    if may_end:
-        happens = (StopContainer, FinishContainer, BecomeReady)
-    return tuple(action(key) for key in pods for action in happens)
+def _container_actions(pods: tuple[ObjectKey, ...], may_complete: bool) -> tuple[Action, ...]:
+    action_types: tuple[type[OfPod], ...] = (StopContainer, BecomeReady)
+    if may_complete:
+        action_types = (StopContainer, FinishContainer, BecomeReady)
+    return tuple(action(key) for key in pods for action in action_types)
 
 
 @lru_cache(64)
@@ -68,13 +70,13 @@ def action_for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> 
 
 def recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, as a sequence of actions to try in order."""
-    answers: tuple[tuple[ProcessName, str], ...] = ()
+    waiting_programs: tuple[tuple[ProcessName, str], ...] = ()
     for name in plane.names:
         if running := plane.processes[name].running:
-            answers += tuple([(name, program.name) for program in running.values()])
-    down = plane.cut, plane.stalled, tuple(plane.servers)
+            waiting_programs += tuple([(name, program.name) for program in running.values()])
+    to_recover = plane.cut, plane.stalled, tuple(plane.servers)
     return _build_recovery_round(
-        *down, plane.names, plane.streams, answers, *_container_action_inputs(plane)
+        *to_recover, plane.names, plane.streams, waiting_programs, *_container_action_inputs(plane)
     )
 
 
@@ -85,25 +87,31 @@ def _build_recovery_round(
     servers: tuple[str, ...],
     names: tuple[ProcessName, ...],
     streams: tuple[str, ...],
-    answers: tuple[tuple[ProcessName, str], ...],
+    waiting_programs: tuple[tuple[ProcessName, str], ...],
     pods: tuple[ObjectKey, ...],
-    may_end: bool,
+    may_complete: bool,
 ) -> tuple[Action, ...]:
-    everyone, containers = action_for_each(CatchUp, names), _container_actions(pods, may_end)
-    listing = action_for_each(Relist, streams)
+    """Return the round's actions. The arguments are hashable, so that it can be cached.
+
+    ``cut`` are the partitioned nodes, ``stalled`` the stalled API servers, ``names`` the processes
+    and ``streams`` the informers. ``waiting_programs`` has a (process, program name) pair for each
+    program that waits for a response.
+    """
+    catch_ups, containers = action_for_each(CatchUp, names), _container_actions(pods, may_complete)
+    relists = action_for_each(Relist, streams)
     return (
         *map(HealNode, cut),
         *map(ResumeServer, stalled),
         *map(RestartServer, servers),
         *action_for_each(Restart, names),
-        *starmap(ReceiveAnswer, answers),
-        *listing,
+        *starmap(ReceiveAnswer, waiting_programs),
+        *relists,
         PassTime(10),
-        *everyone,
+        *catch_ups,
         *containers,
-        *listing,
-        *everyone,
+        *relists,
+        *catch_ups,
         *containers,
-        *listing,
-        *everyone,
+        *relists,
+        *catch_ups,
     )

@@ -47,9 +47,9 @@ ETCD_TIMEOUT_RESPONSE = Response(504, "Timeout", "etcdserver: request timed out"
 def connect_api_servers(plane: ControlPlane, etcd: EtcdState) -> ControlPlane:
     """Connect the API servers round-robin to etcd's members, each watching from its revision."""
     servers = plane.servers
-    for number, server in enumerate(servers.values()):
+    for index, server in enumerate(servers.values()):
         assert server.cache is not None
-        member = etcd.group.ids[number % len(etcd.group.ids)]
+        member = etcd.group.ids[index % len(etcd.group.ids)]
         etcd = etcd.open_watch(
             server.name, ETCD_WATCH_ID, REGISTRY_PREFIX, server.cache.revision, member
         ).state
@@ -68,18 +68,20 @@ def send_etcd_request(
 ) -> ClusterTransition:
     """Run a handler until it needs etcd, and send that request; or run it to its response.
 
-    A response is left in flight to the waiting program.
+    ``handled`` is the handler's progress so far, and ``number`` identifies the program of
+    ``process`` that waits for it. A response is left in flight to that program.
     """
     server = plane.server_of(process)
     assert server.cache is not None
     handled = run_local_effects(handled, server.cache)
+    # Answer reads at a past revision directly, and stop at any other request to etcd.
     while isinstance(handled.running, SuspendedProgram):
         etcd_request = handled.running.asked
         if not isinstance(etcd_request, Range) or not etcd_request.revision:
             break
-        _, past = plane.store.do(etcd_request)  # history is identical on every member
+        _, past_reply = plane.store.do(etcd_request)  # history is identical on every member
         handled = run_local_effects(
-            HandlerProgress(resume_program(handled.running, past), handled.mint), server.cache
+            HandlerProgress(resume_program(handled.running, past_reply), handled.mint), server.cache
         )
     running, handler_key = handled.running, (process, number)
     if handled.mint is not plane.mint:
@@ -93,6 +95,7 @@ def send_etcd_request(
     request = server.handling[handler_key].request if program is None else program.request
     etcd_request = running.asked
     assert isinstance(etcd_request, Range | Txn)
+    # A new call ID: ``asked`` counts the calls so far.
     call = f"w{replicated_etcd_of(plane).asked + 1}"
     handling = InFlightRequest(request, running, call)
     plane = plane.with_api_server(
@@ -121,28 +124,29 @@ def _queue_response(
 
 def apply_etcd_transition(plane: ControlPlane, moved: Transition[EtcdState]) -> ClusterTransition:
     """Handle a step of etcd: advance the ground truth and deliver responses to the API servers."""
-    plane, seen = _advance_ground_truth(evolve(plane, etcd=moved.state), moved.observed)
-    seen = moved.observed + seen
+    plane, observations = _advance_ground_truth(evolve(plane, etcd=moved.state), moved.observed)
+    observations = moved.observed + observations
     for name in plane.servers:
         server = plane.servers[name]
         if (
             server.handling
+            # A member without memory is down.
             and replicated_etcd_of(plane).group.members[server.member].memory is None
         ):
             plane = _time_out_pending_requests(plane, server)
         while answers := replicated_etcd_of(plane).client(name).answers:
             call = next(iter(answers))
             etcd, reply = replicated_etcd_of(plane).take_answer(name, call)
-            heard = _handle_etcd_response(evolve(plane, etcd=etcd), name, call, reply)
-            plane, seen = heard.state, seen + heard.observed
-    return cancel_unawaited_calls(plane, seen)
+            delivered = _handle_etcd_response(evolve(plane, etcd=etcd), name, call, reply)
+            plane, observations = delivered.state, observations + delivered.observed
+    return cancel_unawaited_calls(plane, observations)
 
 
 def _advance_ground_truth(
     plane: ControlPlane, observed: Iterable[Observation]
 ) -> tuple[ControlPlane, Observations]:
     """Advance the ground truth by each entry that an etcd server has applied for the first time."""
-    seen: Observations = ()
+    observations: Observations = ()
     for each in observed:
         if isinstance(each, Executed) and each.index > plane.applied:
             sent = plane.sent.get(each.request.id)
@@ -157,13 +161,14 @@ def _advance_ground_truth(
             )
             plane, written = commit_store_write(plane, each.store, by, sent.request)
             plane = evolve(plane, sent=plane.sent.discard(each.request.id))
-            seen += written
-    return plane, seen
+            observations += written
+    return plane, observations
 
 
 def _is_call_awaited(plane: ControlPlane, call: str) -> bool:
-    """Return whether a handler is waiting for this call and a program is waiting for the
-    handler.
+    """Return whether a handler waits for this call, and a program waits for the handler.
+
+    The handler of an abandoned request has a negative number.
     """
     return any(
         handling.call == call and number >= 0
@@ -196,8 +201,8 @@ def start_etcd_list(plane: ControlPlane, name: str) -> ClusterTransition:
     etcd = replicated_etcd_of(plane)
     server = evolve(plane.servers[name], listing=f"l{etcd.asked + 1}")
     request = Range(*prefix_range(REGISTRY_PREFIX))
-    moved = etcd.call(name, server.listing, request, server.member)
-    return apply_etcd_transition(plane.with_api_server(server), moved)
+    transition = etcd.call(name, server.listing, request, server.member)
+    return apply_etcd_transition(plane.with_api_server(server), transition)
 
 
 def _handle_list_response(
@@ -219,18 +224,18 @@ def receive_etcd_events(plane: ControlPlane, name: str) -> ClusterTransition:
     cache = server.cache
     response = etcd.next_response(name, ETCD_WATCH_ID)
     assert cache is not None
-    moved = etcd.receive(name, ETCD_WATCH_ID)
-    plane = evolve(plane, etcd=moved.state)
+    transition = etcd.receive(name, ETCD_WATCH_ID)
+    plane = evolve(plane, etcd=transition.state)
     match response:
         case CancelNotification():
             listing = start_etcd_list(plane, name)
-            return Transition(listing.state, moved.observed + listing.observed)
+            return Transition(listing.state, transition.observed + listing.observed)
         case ProgressNotification(revision):
             cache = evolve(cache, revision=max(cache.revision, revision))
         case _:
             for event in response or ():
                 cache = apply_etcd_event(cache, event, plane.config.watch_window)
-    return Transition(plane.with_api_server(evolve(server, cache=cache)), moved.observed)
+    return Transition(plane.with_api_server(evolve(server, cache=cache)), transition.observed)
 
 
 def time_out_handler(
@@ -264,13 +269,13 @@ def connect_to_etcd_member(plane: ControlPlane, name: str, member: MemberId) -> 
     if server.cache is not None:
         server = evolve(server, listing="")  # the watch could overtake the pending list
     plane = _time_out_pending_requests(plane, server)
-    seen: Observations = ()
+    observations: Observations = ()
     if server.cache is not None:
         opened = replicated_etcd_of(plane).open_watch(
             name, ETCD_WATCH_ID, REGISTRY_PREFIX, server.cache.revision, member
         )
-        plane, seen = evolve(plane, etcd=opened.state), opened.observed
-    return cancel_unawaited_calls(plane, seen)
+        plane, observations = evolve(plane, etcd=opened.state), opened.observed
+    return cancel_unawaited_calls(plane, observations)
 
 
 def cancel_unawaited_calls(plane: ControlPlane, seen: Observations = ()) -> ClusterTransition:
@@ -279,9 +284,9 @@ def cancel_unawaited_calls(plane: ControlPlane, seen: Observations = ()) -> Clus
     for name, server in plane.servers.items():
         calls = etcd.client(name).calls
         if calls:
-            wanted = {each.call for each in server.handling.values()}
+            awaited = {each.call for each in server.handling.values()}
             for call in calls:
-                if call not in wanted and call != server.listing:
-                    moved = etcd.give_up(name, call)
-                    etcd, seen = moved.state, seen + moved.observed
+                if call not in awaited and call != server.listing:
+                    transition = etcd.give_up(name, call)
+                    etcd, seen = transition.state, seen + transition.observed
     return Transition(plane if etcd is before else evolve(plane, etcd=etcd), seen)

@@ -42,15 +42,18 @@ SERVER_DOWN_RESPONSE = Response(503, "ServiceUnavailable", "the API server is go
 def with_request_handler(
     plane: ControlPlane, process: ProcessName, number: int, handling: InFlightRequest | None
 ) -> ControlPlane:
-    """Record the handler that the process's API server runs for program ``number``; None for
-    none.
+    """Record the handler that the process's API server runs for program ``number``.
+
+    If ``handling`` is None, remove the record.
     """
     server = plane.server_of(process)
-    whose, in_hand = (process, number), server.handling
-    in_hand = in_hand.discard(whose) if handling is None else in_hand.set(whose, handling)
-    if in_hand is server.handling:
+    handler_key, handlers = (process, number), server.handling
+    handlers = (
+        handlers.discard(handler_key) if handling is None else handlers.set(handler_key, handling)
+    )
+    if handlers is server.handling:
         return plane
-    return plane.with_api_server(evolve(server, handling=in_hand))
+    return plane.with_api_server(evolve(server, handling=handlers))
 
 
 def abandon_request(plane: ControlPlane, process: ProcessName, number: int) -> ControlPlane:
@@ -62,9 +65,9 @@ def abandon_request(plane: ControlPlane, process: ProcessName, number: int) -> C
     handling = server.handling.get((process, number))
     if handling is None:
         return plane
-    free = next(n for n in count(-1, -1) if (process, n) not in server.handling)
-    in_hand = server.handling.discard((process, number)).set((process, free), handling)
-    return plane.with_api_server(evolve(server, handling=in_hand))
+    unused_number = next(n for n in count(-1, -1) if (process, n) not in server.handling)
+    handlers = server.handling.discard((process, number)).set((process, unused_number), handling)
+    return plane.with_api_server(evolve(server, handling=handlers))
 
 
 def terminate_process(
@@ -118,20 +121,21 @@ def advance_request_handler(
     if server.cache is None:
         return deliver_api_response(plane, controller, number, SERVER_DOWN_RESPONSE)
     request = plane.processes[name].running[number].request
-    handled = HandlerProgress(get_or_start_handler(plane, name, number), plane.mint)
+    progress = HandlerProgress(get_or_start_handler(plane, name, number), plane.mint)
     if plane.etcd is not None:
         from wavetank.model.cluster.replicated_etcd import send_etcd_request
 
-        return send_etcd_request(plane, name, number, handled)
-    store, handled = run_through_next_write(plane.store, server.cache, handled)
-    plane, seen = commit_store_write(plane, store, name, request)
-    if handled.mint is not plane.mint:
-        plane = evolve(plane, mint=handled.mint)
-    if isinstance(handled.running, FinishedProgram):
+        return send_etcd_request(plane, name, number, progress)
+    store, progress = run_through_next_write(plane.store, server.cache, progress)
+    plane, observations = commit_store_write(plane, store, name, request)
+    if progress.mint is not plane.mint:
+        plane = evolve(plane, mint=progress.mint)
+    if isinstance(progress.running, FinishedProgram):
         plane = with_request_handler(plane, name, number, None)
         return deliver_or_queue_response(
-            plane, controller, number, handled.running.result, seen, answered
+            plane, controller, number, progress.running.result, observations, answered
         )
     return Transition(
-        with_request_handler(plane, name, number, InFlightRequest(request, handled.running)), seen
+        with_request_handler(plane, name, number, InFlightRequest(request, progress.running)),
+        observations,
     )

@@ -52,8 +52,8 @@ def _why_not_restore(plane: ControlPlane, action: RestoreEtcd) -> str | None:
         return "restores are not modelled in a replicated etcd"
     if any(server.handling for server in plane.servers.values()):
         return "an API server is still handling a request"
-    is_known = plane.store.revision - action.lost >= max(plane.store.compact_revision, 1)
-    return None if is_known else "no snapshot is that old"
+    is_in_history = plane.store.revision - action.lost >= max(plane.store.compact_revision, 1)
+    return None if is_in_history else "no snapshot is that old"
 
 
 def restore_rules() -> tuple[Rule[ControlPlane], ...]:

@@ -94,7 +94,7 @@ class Compact(Action):
         return "etcd's history is compacted"
 
 
-def _server_domains(plane: ControlPlane) -> Domains:
+def _server_choices(plane: ControlPlane) -> Domains:
     return (tuple(plane.servers),)
 
 
@@ -133,7 +133,7 @@ def _receive_etcd_event(plane: ControlPlane, action: ServerReceives) -> ClusterT
     )
 
 
-_receiving = lru_cache(64)(ServerReceives)
+_server_receives_action = lru_cache(64)(ServerReceives)
 
 
 def etcd_catch_up_actions(
@@ -145,7 +145,7 @@ def etcd_catch_up_actions(
         if filling is not None:
             plane = yield filling
         elif can_receive_etcd_event(plane, server):
-            plane = yield _receiving(server)
+            plane = yield _server_receives_action(server)
         else:
             return plane
 
@@ -181,14 +181,14 @@ def _close_watches(
 
 
 def _crash_api_server(
-    cast: ControllerRegistry, plane: ControlPlane, action: CrashServer
+    registry: ControllerRegistry, plane: ControlPlane, action: CrashServer
 ) -> ClusterTransition:
     before = plane.servers[action.server]
-    dropped, server = before.handling, ApiServer(action.server, member=before.member)
+    dropped_handlers, server = before.handling, ApiServer(action.server, member=before.member)
     for name in processes_connected_to(plane, action.server):
-        plane = _close_watches(cast, plane, name)
+        plane = _close_watches(registry, plane, name)
     processes = plane.processes
-    for name, number in dropped:
+    for name, number in dropped_handlers:
         if number not in processes[name].running:
             continue  # the program has ended, so no response is needed
         notified = with_program_fields(
@@ -229,13 +229,13 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
 
 
 def _switch_api_server(
-    cast: ControllerRegistry, plane: ControlPlane, action: Reconnect
+    registry: ControllerRegistry, plane: ControlPlane, action: Reconnect
 ) -> ClusterTransition:
     """Move a process to another API server, dropping the handlers of its requests.
 
     A request that is between two of its writes fails, as it does when the server crashes.
     """
-    plane = _close_watches(cast, plane, action.process)
+    plane = _close_watches(registry, plane, action.process)
     for name, number in plane.server_of(action.process).handling:
         if name == action.process:
             plane = with_request_handler(plane, name, number, None)
@@ -253,15 +253,15 @@ def _why_not_switch_server(plane: ControlPlane, action: Reconnect) -> str | None
         return "the process is already connected to that API server"
     if plane.servers[action.server].cache is None:
         return "that API server is down"
-    waits = any(each.sent for each in plane.processes[action.process].running.values())
-    return "the process is waiting for a response" if waits else None
+    is_waiting = any(each.sent for each in plane.processes[action.process].running.values())
+    return "the process is waiting for a response" if is_waiting else None
 
 
 def _why_not_compact(plane: ControlPlane, action: Compact) -> str | None:
     if plane.etcd is not None:
         return "a replicated etcd is compacted through its log"
-    enough = len(plane.store.history) > COMPACTION_THRESHOLD
-    return None if enough else "etcd's history is too short to compact"
+    is_long_enough = len(plane.store.history) > COMPACTION_THRESHOLD
+    return None if is_long_enough else "etcd's history is too short to compact"
 
 
 def _compact_etcd_history(plane: ControlPlane, action: Compact) -> ClusterTransition:
@@ -274,14 +274,14 @@ def api_server_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]
         Rule(
             ServerReceives,
             _receive_etcd_event,
-            _server_domains,
+            _server_choices,
             _why_not_receive,
             weight=12,
         ),
         Rule(
             RestartServer,
             _restart_api_server,
-            _server_domains,
+            _server_choices,
             _why_not_restart,
             weight=2,
         ),
@@ -290,7 +290,7 @@ def api_server_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]
             "crash api server",
             CrashServer,
             lambda plane, action: _crash_api_server(cast, plane, action),
-            _server_domains,
+            _server_choices,
             lambda plane, action: (
                 "the API server is down" if plane.servers[action.server].cache is None else None
             ),

@@ -62,8 +62,8 @@ def _why_not_call(plane: ControlPlane, action: CallService) -> str | None:
 
 
 def _call_service(plane: ControlPlane, action: CallService) -> ClusterTransition:
-    after, service, outcome = _route_call(plane, action)
-    return Transition(after, (Called(action.pod, action.to, service, outcome),))
+    next_plane, service, outcome = _route_call(plane, action)
+    return Transition(next_plane, (Called(action.pod, action.to, service, outcome),))
 
 
 def _route_call(
@@ -74,8 +74,8 @@ def _route_call(
     host, _, rest = action.to.partition(":")
     port, _, protocol = rest.partition("/")
     protocol, source = protocol or "TCP", network_policy_peer(plane, pod)
-    if why := why_not_cluster_dns(pod):
-        return plane, "", RequestOutcome(REFUSED, f"the DNS name does not resolve: {why}")
+    if reason := why_not_cluster_dns(pod):
+        return plane, "", RequestOutcome(REFUSED, f"the DNS name does not resolve: {reason}")
     policies, namespaces = plane.objects(NetworkPolicy.kind), plane.objects(Namespace.kind)
     if denial := find_dns_denial(policies, source, namespaces):
         return plane, "", RequestOutcome(LOST, f"the DNS query times out: {denial}", is_denied=True)
@@ -102,9 +102,9 @@ def _route_call(
     ):
         outcome = RequestOutcome(LOST, f"Service {key} has no port {port}/{protocol}")
     else:
-        at = format_destination(address, int(port), protocol)
+        destination = format_destination(address, int(port), protocol)
         plane, outcome = forward_connection(
-            plane, pod.spec.node_name, action.pod, at, action.nth, source
+            plane, pod.spec.node_name, action.pod, destination, action.nth, source
         )
     return plane, key, outcome
 

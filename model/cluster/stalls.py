@@ -38,7 +38,7 @@ class ResumeServer(OfApiServer):
         return f"the etcd watch of API server {self.server} resumes"
 
 
-def _server_domains(plane: ControlPlane) -> tuple[tuple[str, ...]]:
+def _server_choices(plane: ControlPlane) -> tuple[tuple[str, ...]]:
     return (tuple(plane.servers),)
 
 
@@ -57,7 +57,7 @@ def stall_rules() -> tuple[Rule[ControlPlane], ...]:
             STALL_API_SERVER_FAULT,
             StallServer,
             _stall_api_server,
-            _server_domains,
+            _server_choices,
             lambda plane, action: (
                 "the watch is already stalled" if action.server in plane.stalled else None
             ),
@@ -65,7 +65,7 @@ def stall_rules() -> tuple[Rule[ControlPlane], ...]:
         Rule(
             ResumeServer,
             _resume_api_server,
-            _server_domains,
+            _server_choices,
             lambda plane, action: (
                 None if action.server in plane.stalled else "the watch is not stalled"
             ),

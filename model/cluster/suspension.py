@@ -55,17 +55,23 @@ def _advance_to_next_write(
     cache = plane.cache_for(process)
     assert cache is not None
     running = get_or_start_handler(plane, process, number)
-    handled = run_until_next_write(plane.store, cache, HandlerProgress(running, plane.mint))
-    is_there = handled.running is running and (process, number) in plane.server_of(process).handling
-    return handled if isinstance(handled.running, SuspendedProgram) and not is_there else None
+    progress = run_until_next_write(plane.store, cache, HandlerProgress(running, plane.mint))
+    is_already_suspended = (
+        progress.running is running and (process, number) in plane.server_of(process).handling
+    )
+    return (
+        progress
+        if isinstance(progress.running, SuspendedProgram) and not is_already_suspended
+        else None
+    )
 
 
 def _why_not_suspend(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     if plane.etcd is not None:
         return "with a replicated etcd, a handler's reads and writes are already separate steps"
-    why = why_not_send_request(plane, process, number)
-    if why is not None:
-        return why
+    reason = why_not_send_request(plane, process, number)
+    if reason is not None:
+        return reason
     is_read = isinstance(plane.processes[process].running[number].request, Get | List)
     if is_read or _advance_to_next_write(plane, process, number) is None:
         return "the handler has no read that is followed by a write"
@@ -79,12 +85,12 @@ SUSPENDABLE_PROGRAMS = ProgramSelector(_why_not_suspend, "the process has no req
 def _suspend_handler(plane: ControlPlane, action: SuspendHandler) -> Transition[ControlPlane]:
     process, number = action.process, SUSPENDABLE_PROGRAMS.number(plane, action)
     assert number is not None
-    handled = _advance_to_next_write(plane, process, number)
-    assert handled is not None
-    assert isinstance(handled.running, SuspendedProgram)
-    handling = InFlightRequest(plane.processes[process].running[number].request, handled.running)
+    progress = _advance_to_next_write(plane, process, number)
+    assert progress is not None
+    assert isinstance(progress.running, SuspendedProgram)
+    handling = InFlightRequest(plane.processes[process].running[number].request, progress.running)
     return Transition(
-        with_request_handler(evolve(plane, mint=handled.mint), process, number, handling)
+        with_request_handler(evolve(plane, mint=progress.mint), process, number, handling)
     )
 
 

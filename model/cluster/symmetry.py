@@ -22,9 +22,10 @@ from wavetank.model.semantic_types import Revision
 
 
 def _node_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
-    things = (*start.objects("Node"), *start.objects("Lease"))
+    """Yield the identifiers of each node: its name, and the UIDs of its Node and Lease."""
+    nodes_and_leases = (*start.objects("Node"), *start.objects("Lease"))
     for name in start.nodes:
-        yield name, *(each.metadata.uid for each in things if each.metadata.name == name)
+        yield name, *(each.metadata.uid for each in nodes_and_leases if each.metadata.name == name)
 
 
 def _pod_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
@@ -33,31 +34,32 @@ def _pod_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
 
 
 def _state_normalizer(start: ControlPlane) -> Renaming:
-    begun = start.store.revision
+    """Return, by type, the functions that erase creation order from a state."""
+    initial_revision = start.store.revision
 
-    def of_store(store: Store) -> Store:
-        since = (event for event in store.history if event.revision > begun)
-        return evolve(store, history=type(store.history)(since))
+    def drop_initial_history(store: Store) -> Store:
+        new_events = (event for event in store.history if event.revision > initial_revision)
+        return evolve(store, history=type(store.history)(new_events))
 
-    def of_plane(plane: ControlPlane) -> ControlPlane:
+    def sort_plane_lists(plane: ControlPlane) -> ControlPlane:
         """Sort the lists whose order matters only to random drivers."""
         lists = ("streams", "names", "nodes", "pods", "cut")
         ordered = {name: tuple(sorted(getattr(plane, name))) for name in lists}
         return evolve(plane, **ordered)
 
-    def of_process(process: Process) -> Process:
+    def sort_work_queue(process: Process) -> Process:
         """Sort a process's work queue, since any key may be next. The scheduler's order matters."""
         if process.name.startswith(SCHEDULER.name):
             return process
-        later = tuple(sorted(process.later, key=lambda due: (due[0], repr(due))))
+        later = tuple(sorted(process.later, key=lambda timer: (timer[0], repr(timer))))
         return evolve(process, queue=tuple(sorted(process.queue, key=repr)), later=later)
 
     return {
-        Revision: lambda revision: max(revision, begun) if revision > 0 else revision,
+        Revision: lambda revision: max(revision, initial_revision) if revision > 0 else revision,
         KubeConfig: lambda config: start.config,
-        Store: of_store,
-        ControlPlane: of_plane,
-        Process: of_process,
+        Store: drop_initial_history,
+        ControlPlane: sort_plane_lists,
+        Process: sort_work_queue,
     }
 
 

@@ -1,4 +1,4 @@
-"""Client traffic: requests to Services from a pod, through a node port or through an Ingress.
+"""Client traffic: requests to Services from a pod, through a node port or an Ingress.
 
 A request is one step, from name resolution to the pod that responds. It follows the current state
 of DNS, the node's forwarding rules and the Ingress controller, each of which may be stale, and ends
@@ -135,7 +135,7 @@ def _service_targets(config: IdentityKey[KubeConfig]) -> dict[str, _ServiceTarge
     its own Service. A protocol other than TCP is appended: ``dns.default:53/UDP``.
     """
     objects = (*config.it.objects, *config.it.edits)
-    found: dict[str, _ServiceTarget] = {}
+    targets: dict[str, _ServiceTarget] = {}
     for each in objects:
         if not isinstance(each, Service) or each.spec.type == "ExternalName":
             continue
@@ -143,9 +143,11 @@ def _service_targets(config: IdentityKey[KubeConfig]) -> dict[str, _ServiceTarge
         hosts = [f"{name}.{namespace}"]
         hosts += [f"{host}.{name}.{namespace}" for host in _stateful_pod_dns_names(objects, each)]
         for port in each.spec.ports:
-            door = _ServiceTarget(key_of(each), port.port, port.protocol)
-            found |= {format_destination(host, port.port, port.protocol): door for host in hosts}
-    return found
+            target = _ServiceTarget(key_of(each), port.port, port.protocol)
+            targets |= {
+                format_destination(host, port.port, port.protocol): target for host in hosts
+            }
+    return targets
 
 
 def _stateful_pod_dns_names(objects: Iterable[Any], service: Service) -> Iterator[str]:
@@ -164,17 +166,17 @@ def _stateful_pod_dns_names(objects: Iterable[Any], service: Service) -> Iterato
 @lru_cache(maxsize=16)
 def _configured_ingress_urls(config: IdentityKey[KubeConfig]) -> tuple[str, ...]:
     """Return one URL for each rule of every configured Ingress."""
-    ways = (
-        way
+    routes = (
+        route
         for each in (*config.it.objects, *config.it.edits)
         if isinstance(each, Ingress)
-        for way in ingress_routes(each)
+        for route in ingress_routes(each)
     )
-    return tuple(dict.fromkeys(map(ingress_rule_url, ways)))
+    return tuple(dict.fromkeys(map(ingress_rule_url, routes)))
 
 
 def ingress_rule_url(way: IngressRoute) -> str:
-    """Return a URL that matches an Ingress rule."""
+    """Return a URL that matches the Ingress rule ``way``."""
     return f"{way.host.replace('*', 'any') or 'any.example'}{way.path}"
 
 
@@ -190,12 +192,15 @@ def ingress_urls(plane: ControlPlane) -> tuple[str, ...]:
 
 def external_service_addresses(plane: ControlPlane) -> tuple[str, ...]:
     """Return the names and ports of the Services that may be exposed outside the cluster."""
-    doors = _service_targets(IdentityKey(plane.config))
+    targets = _service_targets(IdentityKey(plane.config))
     objects = (*plane.config.objects, *plane.config.edits)
     exposed = {
         key_of(each) for each in objects if isinstance(each, Service) and has_node_ports(each)
     }
-    return tuple(to for to, door in doors.items() if door.key in exposed and to.count(".") == 1)
+    # A Service's name has one dot; that of a single pod has two.
+    return tuple(
+        to for to, target in targets.items() if target.key in exposed and to.count(".") == 1
+    )
 
 
 def has_node_ports(service: Service) -> bool:
@@ -205,11 +210,11 @@ def has_node_ports(service: Service) -> bool:
 
 def lookup_service_port(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None:
     """Return the currently stored Service and port for a name, or None if either is gone."""
-    door = _service_targets(IdentityKey(plane.config)).get(to)
-    service: Service | None = None if door is None else plane.object(Service.kind, door.key)
-    if door is None or service is None:
+    target = _service_targets(IdentityKey(plane.config)).get(to)
+    service: Service | None = None if target is None else plane.object(Service.kind, target.key)
+    if target is None or service is None:
         return None
-    port = {(p.port, p.protocol): p for p in service.spec.ports}.get((door.port, door.protocol))
+    port = {(p.port, p.protocol): p for p in service.spec.ports}.get((target.port, target.protocol))
     return None if port is None else (service, port)
 
 
@@ -221,6 +226,7 @@ def is_powered_off(plane: ControlPlane, node: NodeName) -> bool:
 
 
 def why_not_request_service(plane: ControlPlane, action: Ask) -> str | None:
+    """Return why the client cannot send its request, or None if it can."""
     if is_powered_off(plane, action.node):
         return "the node is powered off"
     return None if lookup_service_port(plane, action.to) else "the Service does not exist"
@@ -231,18 +237,18 @@ def _why_not_request_node_port(plane: ControlPlane, action: AskFromOutside) -> s
 
     A load balancer takes a while to notice that a node's last pod is terminating.
     """
-    now = lookup_service_port(plane, action.to)
-    if now is None:
+    service_and_port = lookup_service_port(plane, action.to)
+    if service_and_port is None:
         return "the Service does not exist"
     if is_powered_off(plane, action.node):
         return "the node is powered off"
-    service, port = now
-    at = _node_port_destination(port)
-    if not has_node_ports(service) or not at:
+    service, port = service_and_port
+    destination = _node_port_destination(port)
+    if not has_node_ports(service) or not destination:
         return "the Service has no node port"
-    checked = service.spec.rest.get("externalTrafficPolicy") == "Local"
-    if service.spec.type == "LoadBalancer" and checked:
-        chain = plane.machines[action.node].forwarding.chains.get(at)
+    is_local_only = service.spec.rest.get("externalTrafficPolicy") == "Local"
+    if service.spec.type == "LoadBalancer" and is_local_only:
+        chain = plane.machines[action.node].forwarding.chains.get(destination)
         if chain is None or not chain.is_near:
             return (
                 "the load balancer skips nodes with no local endpoint (externalTrafficPolicy: "
@@ -262,57 +268,71 @@ def _node_port_destination(port: ServicePort) -> str:
 
 
 def request_service(plane: ControlPlane, action: Ask) -> ClusterTransition:
-    door = _service_targets(IdentityKey(plane.config))[action.to]
-    way = Requested(action.node, action.to, door.key, "")
+    """Send a request to a Service by name: resolve the name, then route it to a pod."""
+    target = _service_targets(IdentityKey(plane.config))[action.to]
+    request = Requested(action.node, action.to, target.key, "")
     if not plane.processes[CLUSTER_DNS.name].up:
-        return _finish_request(plane, way, RequestOutcome(LOST, "cluster DNS is down"))
+        return _finish_request(plane, request, RequestOutcome(LOST, "cluster DNS is down"))
     host = action.to.rpartition(":")[0]
     records = resolve_dns_name(plane.view(CLUSTER_DNS), f"{host}.svc") or DnsRecords()
     resolved = Resolved(action.node, host, records.addresses)
     if not records.addresses:
-        moved = _finish_request(
-            plane, way, RequestOutcome(REFUSED, "the DNS name does not resolve")
+        transition = _finish_request(
+            plane, request, RequestOutcome(REFUSED, "the DNS name does not resolve")
         )
     else:
         address = records.addresses[action.nth % len(records.addresses)]
         if records.are_pods:
-            backend = Backend(address, door.port)
-            moved = _finish_request(
-                plane, way, deliver_under_policies(plane, UNKNOWN_PEER, backend, door.protocol)
+            backend = Backend(address, target.port)
+            transition = _finish_request(
+                plane,
+                request,
+                deliver_under_policies(plane, UNKNOWN_PEER, backend, target.protocol),
             )
         else:
-            at = format_destination(address, door.port, door.protocol)
-            moved = _route_via_entry_node(plane, evolve(way, entry=action.node), at, action.nth)
-    return Transition(moved.state, (resolved, *moved.observed))
+            destination = format_destination(address, target.port, target.protocol)
+            transition = _route_via_entry_node(
+                plane, evolve(request, entry=action.node), destination, action.nth
+            )
+    return Transition(transition.state, (resolved, *transition.observed))
 
 
 def _finish_request(
-    plane: ControlPlane, way: Requested, outcome: RequestOutcome
+    plane: ControlPlane, request: Requested, outcome: RequestOutcome
 ) -> ClusterTransition:
     """End a request with ``outcome`` and emit its observation."""
-    return Transition(plane, (evolve(way, outcome=outcome),))
+    return Transition(plane, (evolve(request, outcome=outcome),))
 
 
 def _request_node_port(plane: ControlPlane, action: AskFromOutside) -> ClusterTransition:
-    now = lookup_service_port(plane, action.to)
-    assert now is not None
-    way = Requested("", action.to, key_of(now[0]), action.node)
-    return _route_via_entry_node(plane, way, _node_port_destination(now[1]), action.nth)
+    service_and_port = lookup_service_port(plane, action.to)
+    assert service_and_port is not None
+    request = Requested("", action.to, key_of(service_and_port[0]), action.node)
+    return _route_via_entry_node(
+        plane, request, _node_port_destination(service_and_port[1]), action.nth
+    )
 
 
 def _route_via_entry_node(
-    plane: ControlPlane, way: Requested, at: str, nth: int
+    plane: ControlPlane, request: Requested, destination: str, nth: int
 ) -> ClusterTransition:
     """Route a request through the forwarding rules of its entry node."""
-    source = UNKNOWN_PEER if way.client else EXTERNAL_CLIENT
-    plane, outcome = forward_connection(plane, way.entry, way.client or "outside", at, nth, source)
-    return _finish_request(plane, way, outcome)
+    source = UNKNOWN_PEER if request.client else EXTERNAL_CLIENT
+    plane, outcome = forward_connection(
+        plane, request.entry, request.client or "outside", destination, nth, source
+    )
+    return _finish_request(plane, request, outcome)
 
 
 def forward_connection(
     plane: ControlPlane, node: NodeName, client: str, at: str, nth: int, source: Peer
 ) -> tuple[ControlPlane, RequestOutcome]:
-    """Route a connection to ``at`` through a node's rules. ``client`` keys its session affinity."""
+    """Route a connection through a node's kube-proxy rules; return the state and outcome.
+
+    ``at`` is the destination, as ``address:port`` with any protocol other than TCP appended after a
+    slash. ``client`` is the key for session affinity, ``nth`` the random choice of a backend, and
+    ``source`` the client as NetworkPolicies see it.
+    """
     machine = plane.machines[node]
     chain = machine.forwarding.chains.get(at)
     if chain is None:
@@ -361,18 +381,18 @@ def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
         for sandbox in machine.pods.values():
             if pod_ip(sandbox.uid) != backend.address:
                 continue
-            pod = (sandbox.key, sandbox.uid, node, backend.address)
+            pod_fields = (sandbox.key, sandbox.uid, node, backend.address)
             now = plane.now(plane.processes[kubelet_process_name(node)])
             if not accepts_connection(sandbox, backend.port, now):
-                why = (
+                reason = (
                     "has stopped"
                     if sandbox.state == "stopped"
                     else "does not listen on the target port"
                 )
-                return RequestOutcome(REFUSED, f"pod {sandbox.key} {why}", *pod)
-            return RequestOutcome(ANSWERED, "", *pod)
-    why = f"pod IP {backend.address} no longer exists"
-    return RequestOutcome(LOST, why, address=backend.address)
+                return RequestOutcome(REFUSED, f"pod {sandbox.key} {reason}", *pod_fields)
+            return RequestOutcome(ANSWERED, "", *pod_fields)
+    reason = f"pod IP {backend.address} no longer exists"
+    return RequestOutcome(LOST, reason, address=backend.address)
 
 
 def _request_ingress_url(plane: ControlPlane, action: Browse) -> ClusterTransition:
@@ -381,21 +401,19 @@ def _request_ingress_url(plane: ControlPlane, action: Browse) -> ClusterTransiti
 
 
 def _route_ingress_request(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, RequestOutcome]:
-    """Return the Service to which the Ingress controller routes a URL, and the request's
-    outcome.
-    """
+    """Return the Service to which the Ingress controller routes a URL, and the outcome."""
     host, _, path = action.url.partition("/")
     if not plane.processes[INGRESS_CONTROLLER.name].up:
         return "", RequestOutcome(LOST, "the Ingress controller is down")
     view = plane.view(INGRESS_CONTROLLER)
-    way = match_ingress_route(view.list(Ingress), host, f"/{path}")
-    if way is None:
+    route = match_ingress_route(view.list(Ingress), host, f"/{path}")
+    if route is None:
         return "", RequestOutcome(REFUSED, "no Ingress rule matches the URL (404)")
-    backends = route_backends(view, way)
+    backends = route_backends(view, route)
     if not backends:
-        why = f"the Ingress controller has no endpoints for Service {way.service} (503)"
-        return way.service, RequestOutcome(REFUSED, why)
-    return way.service, deliver_under_policies(
+        reason = f"the Ingress controller has no endpoints for Service {route.service} (503)"
+        return route.service, RequestOutcome(REFUSED, reason)
+    return route.service, deliver_under_policies(
         plane, INGRESS_PROXY, backends[action.nth % len(backends)], "TCP"
     )
 

@@ -1,4 +1,4 @@
-"""User operations as actions: create, scale, roll out, delete, drain, add and remove nodes.
+"""User operations as actions: create, scale, roll out, delete, drain, add or remove nodes.
 
 Users act through the ``kubectl`` process, whose programs are in ``kubectl.py``. Each operation
 consumes one of ``ControlPlane.user_operations_left``. An operation that would change nothing in the
@@ -54,6 +54,7 @@ def workload_display_name(workload: str) -> str:
 
 ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
+"""The values that a driver can choose from, one sequence per field of an action."""
 
 
 @frozen
@@ -127,8 +128,8 @@ class DeletePod(Action):
     force: bool = False
 
     def sentence(self) -> str:
-        how = " with --force --grace-period=0" if self.force else ""
-        return f"a user deletes pod {self.pod}{how}"
+        flags = " with --force --grace-period=0" if self.force else ""
+        return f"a user deletes pod {self.pod}{flags}"
 
 
 @frozen
@@ -188,24 +189,24 @@ def configured_objects_by_name(config: KubeConfig) -> Mapping[str, Any]:
 
 @memoize_recent_calls(16)
 def _index_objects_by_name(config: KubeConfig) -> Mapping[str, Any]:
-    found: dict[str, Any] = {}
+    by_name: dict[str, Any] = {}
     count: dict[str, int] = {}
     for obj in (*config.objects, *config.edits):
         name = f"{obj.kind} {key_of(obj)}"
         count[name] = count.get(name, 0) + 1
-        found[f"{name}#{count[name]}" if count[name] > 1 else name] = obj
-    return found
+        by_name[f"{name}#{count[name]}" if count[name] > 1 else name] = obj
+    return by_name
 
 
 @memoize_recent_calls(16)
 def _workload_names(config: KubeConfig) -> tuple[str, ...]:
     """Return the names of the workloads that users can roll out, Deployments first."""
-    found = (*config.objects, *config.edits)
+    objects = (*config.objects, *config.edits)
     return tuple(
         dict.fromkeys(
             key_of(obj) if kind is Deployment else f"{obj.kind} {key_of(obj)}"
             for kind in WORKLOAD_KINDS
-            for obj in found
+            for obj in objects
             if isinstance(obj, kind)
         )
     )
@@ -245,33 +246,35 @@ def _rollout_operation(plane: ControlPlane, action: RollOut) -> KubectlOperation
 
 
 def _apply_operation(plane: ControlPlane, action: Apply) -> KubectlOperation | None:
-    wanted = configured_objects_by_name(plane.config).get(action.obj)
-    if wanted is None:
+    manifest = configured_objects_by_name(plane.config).get(action.obj)
+    if manifest is None:
         return None
-    key, how = key_of(wanted), plane.config.apply_with
-    stored = plane.stored_object(wanted.kind, key)
-    if how == "update":
+    key, apply_with = key_of(manifest), plane.config.apply_with
+    stored = plane.stored_object(manifest.kind, key)
+    if apply_with == "update":
         return (
             None
-            if merge_applied_manifest(stored, wanted) is None
-            else KubectlOperation(apply, (wanted,), key)
+            if merge_applied_manifest(stored, manifest) is None
+            else KubectlOperation(apply, (manifest,), key)
         )
     from wavetank.model.cluster.kubectl_apply import apply_by_patch, is_applied
 
     return (
         None
-        if is_applied(stored, wanted, how)
-        else KubectlOperation(apply_by_patch, (wanted, how), key)
+        if is_applied(stored, manifest, apply_with)
+        else KubectlOperation(apply_by_patch, (manifest, apply_with), key)
     )
 
 
 def _delete_operation(plane: ControlPlane, action: DeleteObject) -> KubectlOperation | None:
-    wanted = configured_objects_by_name(plane.config).get(action.obj)
-    names = parse_workload_name(action.obj) if wanted is None else (wanted.kind, key_of(wanted))
-    now = plane.stored_object(*names)
-    if now is None or is_deleting(now):
+    manifest = configured_objects_by_name(plane.config).get(action.obj)
+    kind_and_key = (
+        parse_workload_name(action.obj) if manifest is None else (manifest.kind, key_of(manifest))
+    )
+    stored = plane.stored_object(*kind_and_key)
+    if stored is None or is_deleting(stored):
         return None
-    return KubectlOperation(delete, (now.kind, key_of(now), None), key_of(now))
+    return KubectlOperation(delete, (stored.kind, key_of(stored), None), key_of(stored))
 
 
 def _delete_pod_operation(plane: ControlPlane, action: DeletePod) -> KubectlOperation | None:
@@ -315,22 +318,22 @@ def start_user_operation(
 
     While a handler can still be suspended, that write is left pending instead, so that it can race.
     """
-    before = plane.processes[KUBECTL].running
+    already_running = plane.processes[KUBECTL].running
     plane = evolve(plane, user_operations_left=plane.user_operations_left - 1)
-    moved = spawn_in_process(
+    transition = spawn_in_process(
         plane, cast[KUBECTL], operation.key, operation.program, operation.arguments
     )
-    plane, seen = moved.state, moved.observed
-    fresh = [n for n in plane.processes[KUBECTL].running if n not in before]
-    while not any(isinstance(each, ApiEvent) for each in seen):
-        running = plane.processes[KUBECTL].running.get(fresh[0]) if fresh else None
+    plane, observations = transition.state, transition.observed
+    new_numbers = [n for n in plane.processes[KUBECTL].running if n not in already_running]
+    while not any(isinstance(each, ApiEvent) for each in observations):
+        running = plane.processes[KUBECTL].running.get(new_numbers[0]) if new_numbers else None
         if running is None or running.sent:
             break
         if can_suspend_handler(plane) and not isinstance(running.request, Get):
             break
-        moved = advance_request_handler(plane, cast[KUBECTL], fresh[0], True)
-        plane, seen = moved.state, (*seen, *moved.observed)
-    return Transition(plane, seen)
+        transition = advance_request_handler(plane, cast[KUBECTL], new_numbers[0], True)
+        plane, observations = transition.state, (*observations, *transition.observed)
+    return Transition(plane, observations)
 
 
 def user_operation_rule(
@@ -342,7 +345,15 @@ def user_operation_rule(
     candidates: CandidateGenerator | None = None,
     allowed: Callable[[ControlPlane], bool] | None = None,
 ) -> Rule[ControlPlane]:
-    """Build the rule for one kind of user operation."""
+    """Build the rule for one kind of user operation.
+
+    - ``cast``: the registry that has kubectl's controller.
+    - ``build``: returns the operation for an action, or None if it does not apply.
+    - ``domains``: returns the values that each field of the action can take.
+    - ``weight``: how often a random run picks it.
+    - ``candidates``: returns the actions worth trying, or None for all in the domains.
+    - ``allowed``: a further condition, besides the configuration's list of user operations.
+    """
 
     def why_not(plane: ControlPlane, chosen: Any) -> str | None:
         if plane.user_operations_left <= 0:
@@ -358,11 +369,11 @@ def user_operation_rule(
         assert operation is not None
         return start_user_operation(cast, plane, operation)
 
-    def may(plane: ControlPlane) -> bool:
+    def is_allowed(plane: ControlPlane) -> bool:
         return is_operation_permitted(plane, action) and (allowed is None or allowed(plane))
 
     candidates = candidates or _candidates_if_budget_left
-    return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=may)
+    return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=is_allowed)
 
 
 def is_operation_permitted(plane: ControlPlane, action: type[Action]) -> bool:
@@ -371,14 +382,16 @@ def is_operation_permitted(plane: ControlPlane, action: type[Action]) -> bool:
     return permitted is None or action.kind() in permitted
 
 
-def _spare_node_domains(plane: ControlPlane) -> Domains:
+def _spare_node_choices(plane: ControlPlane) -> Domains:
     return (tuple(node.metadata.name for node in plane.config.spare_nodes),)
 
 
-def _add_node(cast: ControllerRegistry, plane: ControlPlane, action: AddNode) -> ClusterTransition:
+def _add_node(
+    registry: ControllerRegistry, plane: ControlPlane, action: AddNode
+) -> ClusterTransition:
     node = next(n for n in plane.config.spare_nodes if n.metadata.name == action.node)
     return Transition(
-        evolve(add_node(plane, cast, node), user_operations_left=plane.user_operations_left - 1)
+        evolve(add_node(plane, registry, node), user_operations_left=plane.user_operations_left - 1)
     )
 
 
@@ -388,27 +401,28 @@ def _why_not_add_node(plane: ControlPlane, action: AddNode) -> str | None:
     return "the node has already joined" if action.node in plane.nodes else None
 
 
-def _node_domains(plane: ControlPlane) -> Domains:
+def _node_choices(plane: ControlPlane) -> Domains:
     return (plane.nodes,)
 
 
-def _object_name_domains(plane: ControlPlane) -> Domains:
+def _object_name_choices(plane: ControlPlane) -> Domains:
     return (tuple(configured_objects_by_name(plane.config)),)
 
 
-def _scale_domains(plane: ControlPlane) -> Domains:
+def _scale_choices(plane: ControlPlane) -> Domains:
     return (scalable_workload_names(plane.config), plane.config.scales)
 
 
-def _rollout_domains(plane: ControlPlane) -> Domains:
+def _rollout_choices(plane: ControlPlane) -> Domains:
     return (_workload_names(plane.config), plane.config.images)
 
 
-def _delete_pod_domains(plane: ControlPlane) -> Domains:
+def _delete_pod_choices(plane: ControlPlane) -> Domains:
     return (plane.pods, (False, True))
 
 
 def _candidates_if_budget_left(plane: ControlPlane) -> Iterable[Action] | None:
+    """Return None, meaning all actions, or no action once the user operations are used up."""
     return None if plane.user_operations_left > 0 else ()
 
 
@@ -423,26 +437,26 @@ def _delete_pod_candidates(plane: ControlPlane) -> Iterable[Action] | None:
 def user_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for user operations."""
     return (
-        user_operation_rule(cast, Scale, _scale_operation, _scale_domains, weight=3),
-        user_operation_rule(cast, RollOut, _rollout_operation, _rollout_domains, weight=4),
-        user_operation_rule(cast, Apply, _apply_operation, _object_name_domains),
-        user_operation_rule(cast, DeleteObject, _delete_operation, _object_name_domains, weight=1),
+        user_operation_rule(cast, Scale, _scale_operation, _scale_choices, weight=3),
+        user_operation_rule(cast, RollOut, _rollout_operation, _rollout_choices, weight=4),
+        user_operation_rule(cast, Apply, _apply_operation, _object_name_choices),
+        user_operation_rule(cast, DeleteObject, _delete_operation, _object_name_choices, weight=1),
         user_operation_rule(
             cast,
             DeletePod,
             _delete_pod_operation,
-            _delete_pod_domains,
+            _delete_pod_choices,
             weight=1,
             candidates=_delete_pod_candidates,
         ),
-        user_operation_rule(cast, Cordon, _cordon_operation, _node_domains, weight=1),
-        user_operation_rule(cast, Uncordon, _cordon_operation, _node_domains, weight=1),
-        user_operation_rule(cast, Drain, _drain_operation, _node_domains, weight=2),
-        user_operation_rule(cast, RemoveNode, _remove_node_operation, _node_domains, weight=1),
+        user_operation_rule(cast, Cordon, _cordon_operation, _node_choices, weight=1),
+        user_operation_rule(cast, Uncordon, _cordon_operation, _node_choices, weight=1),
+        user_operation_rule(cast, Drain, _drain_operation, _node_choices, weight=2),
+        user_operation_rule(cast, RemoveNode, _remove_node_operation, _node_choices, weight=1),
         Rule(
             AddNode,
             lambda plane, action: _add_node(cast, plane, action),
-            _spare_node_domains,
+            _spare_node_choices,
             _why_not_add_node,
             weight=2,
             candidates=_candidates_if_budget_left,

@@ -67,11 +67,14 @@ def reconcile(view: View, key: str) -> Reconciling:
             return requeue_after_error(response)
     used = {number for kv in services.obj for number in service_allocations(key, kv.value)}
     memory: FrozenMap[str, FrozenMap[int, int]] = yield Recall()
-    missed = memory.get(key, FrozenMap())
-    times = {
-        number: missed.get(number, 0) + 1 for number in allocation.obj.given if number not in used
+    earlier_counts = memory.get(key, FrozenMap())
+    # For each allocation that no Service uses, the consecutive passes that found it so.
+    unused_counts = {
+        number: earlier_counts.get(number, 0) + 1
+        for number in allocation.obj.given
+        if number not in used
     }
-    leaked = [number for number, count in times.items() if is_leaked(count)]
+    leaked = [number for number, count in unused_counts.items() if is_leaked(count)]
     allocated = tuple(sorted(used.union(allocation.obj.given).difference(leaked)))
     if set(allocated) != set(
         allocation.obj.given
@@ -83,7 +86,7 @@ def reconcile(view: View, key: str) -> Reconciling:
             return requeue_after_error(response)
     memory = yield Recall()
     suspected = FrozenMap(
-        {number: count for number, count in times.items() if number not in leaked}
+        {number: count for number, count in unused_counts.items() if number not in leaked}
     )
     yield Remember(memory.set(key, suspected))
     return Reconciled(

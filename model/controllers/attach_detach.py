@@ -49,49 +49,52 @@ DetachRequestTimes = FrozenMap[str, FirstObserved]
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Detach the volumes that are no longer needed, then attach the missing ones."""
-    since: DetachRequestTimes = yield Recall()
+    request_times: DetachRequestTimes = yield Recall()
     nodes = {node.metadata.name: node for node in view.list(Node)}
-    wanted = _desired_volumes_by_node(view)
+    desired = _desired_volumes_by_node(view)
     attached = {name: set(volumes_attached_to(node)) for name, node in nodes.items()}
-    unwanted: dict[str, FirstObserved] = {}
+    still_mounted: dict[str, FirstObserved] = {}
     detaching: dict[str, FirstObserved] = {}
     for name, node in nodes.items():
         for volume in volumes_attached_to(node):
-            if volume in wanted.get(name, ()):
+            if volume in desired.get(name, ()):
                 continue
-            began = since.get(f"{name}/{volume}", FirstObserved(view.now)).at
-            if may_detach(node, volume, view.now - began):
+            requested_at = request_times.get(f"{name}/{volume}", FirstObserved(view.now)).at
+            if may_detach(node, volume, view.now - requested_at):
                 attached[name].discard(volume)
-                detaching[f"{name}/{volume}"] = FirstObserved(began)
+                detaching[f"{name}/{volume}"] = FirstObserved(requested_at)
             else:
-                unwanted[f"{name}/{volume}"] = FirstObserved(began)
-    taken = {volume for node in nodes.values() for volume in volumes_attached_to(node)}
-    for name, volumes in wanted.items():
+                still_mounted[f"{name}/{volume}"] = FirstObserved(requested_at)
+    attached_anywhere = {volume for node in nodes.values() for volume in volumes_attached_to(node)}
+    for name, volumes in desired.items():
         for volume in volumes if name in nodes else ():
-            if volume not in taken or _is_multi_attach_allowed(view.get(PersistentVolume, volume)):
+            if volume not in attached_anywhere or _is_multi_attach_allowed(
+                view.get(PersistentVolume, volume)
+            ):
                 attached[name].add(volume)
-                taken.add(volume)
-    yield Remember(FrozenMap(unwanted))
-    if fresh := taken.difference(*map(volumes_attached_to, nodes.values())):
+                attached_anywhere.add(volume)
+    yield Remember(FrozenMap(still_mounted))
+    # The cache may be stale, so confirm with the API server that no node has these volumes.
+    if first_attachments := attached_anywhere.difference(*map(volumes_attached_to, nodes.values())):
         listed: Response = yield List(Node.kind)
         if not listed.ok or any(
-            fresh.intersection(volumes_attached_to(e.value)) for e in listed.obj
+            first_attachments.intersection(volumes_attached_to(e.value)) for e in listed.obj
         ):
-            return (yield from _requeue_after_failure(unwanted | detaching))
+            return (yield from _requeue_after_failure(still_mounted | detaching))
     for name, node in nodes.items():
         if attached[name] != set(volumes_attached_to(node)):
             response: Response = yield view.update_status(
                 with_volumes_attached(node, attached[name])
             )
             if not response.ok:
-                return (yield from _requeue_after_failure(unwanted | detaching))
-    waits = [each.at + MAX_WAIT_FOR_UNMOUNT - view.now for each in unwanted.values()]
-    return Reconciled(max(1, min(waits))) if waits else None
+                return (yield from _requeue_after_failure(still_mounted | detaching))
+    delays = [each.at + MAX_WAIT_FOR_UNMOUNT - view.now for each in still_mounted.values()]
+    return Reconciled(max(1, min(delays))) if delays else None
 
 
-def _requeue_after_failure(unwanted: dict[str, FirstObserved]) -> Reconciling:
+def _requeue_after_failure(request_times: dict[str, FirstObserved]) -> Reconciling:
     """Requeue after a failure. A detach that did not happen keeps the time of its request."""
-    yield Remember(FrozenMap(unwanted))
+    yield Remember(FrozenMap(request_times))
     return Reconciled(1)
 
 

@@ -23,6 +23,7 @@ def with_cordon_taint(node: Node, now: int | None = None) -> Node:
     """Return the node tainted if and only if it is cordoned; the same object if unchanged."""
     spec = node.spec
     others = tuple(each for each in spec.taints if each.key != UNSCHEDULABLE_TAINT.key)
+    # The taint is present exactly if the node is cordoned, so there is nothing to change.
     if (others != spec.taints) == spec.unschedulable:
         return node
     taints = (
@@ -34,18 +35,22 @@ def with_cordon_taint(node: Node, now: int | None = None) -> Node:
 def reconcile(view: View, key: str) -> Reconciling:
     """Add or remove the unschedulable taint on one node."""
     node = view.get(Node, key)
-    if node is not None and (wanted := with_cordon_taint(node, view.now)) is not node:
+    if node is not None and (updated := with_cordon_taint(node, view.now)) is not node:
         if view.flag(NO_TAINT_RETRY_FLAG):
-            return (yield from _update_without_retry(view, wanted))
-        yield view.update(wanted)
+            return (yield from _update_without_retry(view, updated))
+        yield view.update(updated)
     return None
 
 
-def _update_without_retry(view: View, wanted: Node) -> Reconciling:
-    """Read the node and update it. As upstream, only a conflict is retried (anomaly H20)."""
-    response = yield Get(Node.kind, wanted.metadata.name)
+def _update_without_retry(view: View, updated: Node) -> Reconciling:
+    """Read the node and update it, retrying only after a conflict.
+
+    As upstream, any other error is dropped, so the taint stays wrong until the Node next changes
+    (anomaly H20).
+    """
+    response = yield Get(Node.kind, updated.metadata.name)
     if response.ok:
-        response = yield view.update(wanted)
+        response = yield view.update(updated)
     return None if response.ok or response.code == 409 else Reconciled(note="the error is dropped")
 
 

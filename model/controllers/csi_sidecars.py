@@ -35,6 +35,7 @@ PROVISIONED_BY_ANNOTATION = "pv.kubernetes.io/provisioned-by"
 @program
 def provision(view: View, key: str) -> Reconciling:
     """Create the volume that the binder has requested for a claim, or delete a released volume."""
+    # A key with a namespace is a claim's, and one without is a volume's.
     if split_namespace_key(key)[0]:
         volume = _requested_volume(view, key)
         if volume is None or view.get(PersistentVolume, key_of(volume)) is not None:
@@ -54,19 +55,31 @@ def _requested_volume(view: View, key: str) -> PersistentVolume | None:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or claim.spec.rest.get("volumeName"):
         return None
-    of, annotations = storage_class_of(claim, view.list(StorageClass)), claim.metadata.annotations
-    if of is None or of.provisioner == NO_PROVISIONER or PROVISIONER_ANNOTATION not in annotations:
+    storage_class, annotations = (
+        storage_class_of(claim, view.list(StorageClass)),
+        claim.metadata.annotations,
+    )
+    if (
+        storage_class is None
+        or storage_class.provisioner == NO_PROVISIONER
+        or PROVISIONER_ANNOTATION not in annotations
+    ):
         return None
     node = view.get(Node, annotations.get(SELECTED_NODE_ANNOTATION, ""))
-    if node is None and waits_for_first_consumer(of):
+    if node is None and waits_for_first_consumer(storage_class):
         return None
-    volume = build_provisioned_volume(claim, of, node)
-    marks = volume.metadata.annotations.set(PROVISIONED_BY_ANNOTATION, of.provisioner)
-    return evolve(volume, metadata=evolve(volume.metadata, annotations=marks))
+    volume = build_provisioned_volume(claim, storage_class, node)
+    volume_annotations = volume.metadata.annotations.set(
+        PROVISIONED_BY_ANNOTATION, storage_class.provisioner
+    )
+    return evolve(volume, metadata=evolve(volume.metadata, annotations=volume_annotations))
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """Return the object's key and all unbound claims, which stands for the periodic resync."""
+    """Return the key of a changed volume, and those of all unbound claims.
+
+    Enqueuing all the claims stands for the periodic resync.
+    """
     claims = (e for e in view.list(PersistentVolumeClaim) if not e.spec.rest.get("volumeName"))
     return (*(event.key,) * (event.kind == PersistentVolume.kind), *map(key_of, claims))
 
@@ -74,11 +87,11 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
 @program
 def attach(view: View, key: str) -> Reconciling:
     """Report a VolumeAttachment as attached. It gets no finalizer, so a detach takes no time."""
-    found = view.get(VolumeAttachment, key)
-    if found is None or found.status.rest.get("attached"):
+    attachment = view.get(VolumeAttachment, key)
+    if attachment is None or attachment.status.rest.get("attached"):
         return None
-    status = evolve(found.status, rest=found.status.rest.set("attached", True))
-    response: Response = yield view.update_status(evolve(found, status=status))
+    status = evolve(attachment.status, rest=attachment.status.rest.set("attached", True))
+    response: Response = yield view.update_status(evolve(attachment, status=status))
     return None if response.ok or response.code == 404 else try_again(response.reason)
 
 

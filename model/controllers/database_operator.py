@@ -1,12 +1,14 @@
 """Example operator for a Database custom resource with one pod and one PVC per member.
 
 Models the pattern shared by the Cassandra, RabbitMQ and ZooKeeper operators: a custom resource
-specifies the number of members and their volume size. Its entries in the bug catalogue (A10, A12,
-A13, A14) are bugs that were found in those operators (Sieve, OSDI 2022).
+specifies the number of members and their volume size. Its entries in the bug catalogue are bugs
+that were found in those operators (Sieve, OSDI 2022): an unconditional update (A10), a deletion
+based on a stale cache (A12), a missed terminating state (A13) and a resize that is lost in a crash
+(A14).
 
 The operator is level-triggered: it acts on the current state, never on observed events. It
 identifies objects by UID, not by name. It runs only if the configuration lists it in
-``controllers``.
+``controllers``. The parameters ``it`` and ``db`` are the Database.
 """
 
 from __future__ import annotations
@@ -149,24 +151,24 @@ def planned_writes(view: View, it: CustomResource) -> Iterator[Request]:
         _objects_with_database_label(view, PersistentVolumeClaim, it),
         _objects_with_database_label(view, Pod, it),
     )
-    wanted = database_member_names(it)
-    growing = [each for each in claims.values() if is_claim_undersized(it, each)]
+    members = database_member_names(it)
+    undersized = [each for each in claims.values() if is_claim_undersized(it, each)]
     status = FrozenMap({"gigabytes": it.spec["gigabytes"]})
     if it.status != status:
         yield view.update_status(evolve(it, status=status))
-    for claim in growing:
+    for claim in undersized:
         size = _member_pvc(it, claim.metadata.name).spec.resources
         yield view.update(evolve(claim, spec=evolve(claim.spec, resources=size)))
-    for name in wanted:
+    for name in members:
         if name not in claims:
             yield Create(_member_pvc(it, name))
         if name not in pods:
             yield Create(_member_pod(it, name))
     for name, pod in pods.items():
-        if name not in wanted and not is_deleting(pod):
+        if name not in members and not is_deleting(pod):
             yield delete_with_precondition(view, pod)
     for name, claim in claims.items():
-        if name not in wanted and can_delete_claim(pods.get(name)):
+        if name not in members and can_delete_claim(pods.get(name)):
             yield delete_with_precondition(view, claim)
 
 

@@ -4,6 +4,9 @@ Models ``pkg/controller/deployment`` (``sync.go``, ``rolling.go``, ``recreate.go
 arithmetic is in ``deployment_scaling.py`` and revision handling in ``new_replica_set.py``.
 Availability comes from the cached *status* of the ReplicaSets. Each sync takes one step of the
 rollout.
+
+Throughout, ``owned`` are the Deployment's ReplicaSets and ``new`` is the one with the current
+template, or None. With ``in_full``, the fields that only clients read are maintained too.
 """
 
 from __future__ import annotations
@@ -160,9 +163,7 @@ def is_scaling_or_paused(deployment: Deployment, rollout: RolloutReplicaSets) ->
 
 
 def is_rollout_complete(deployment: Deployment) -> bool:
-    """Return whether the Deployment's status reports a complete rollout of the current
-    generation.
-    """
+    """Return whether the status reports a complete rollout of the current generation."""
     status = deployment.status
     is_observed = status.observed_generation >= deployment.metadata.generation
     return is_observed and is_deployment_complete(deployment, status)
@@ -331,10 +332,10 @@ def _keys_for_deleted_pod(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the Deployment of a deleted pod, whose Recreate rollout may be waiting for it."""
     if event.type != "DELETED":
         return ()
-    sets = filter(
+    replica_sets = filter(
         None, (view.get(ReplicaSet, key) for key in owner_keys_for_event("ReplicaSet", event))
     )
-    return tuple(filter(None, (controller_owner_key("Deployment", rs) for rs in sets)))
+    return tuple(filter(None, (controller_owner_key("Deployment", rs) for rs in replica_sets)))
 
 
 DEPLOYMENT_CONTROLLER = Controller(

@@ -59,16 +59,21 @@ def with_progressing_condition(
 def with_replica_failure(status: DeploymentStatus, sets: Sequence[ReplicaSet]) -> DeploymentStatus:
     """Return the status with ReplicaFailure copied from the first ReplicaSet that has it."""
     for rs in sets:
-        if found := condition(rs.status.conditions, REPLICA_FAILURE):
-            update = found.status, found.reason, found.message
-            return _set_condition(status, REPLICA_FAILURE, update, found.last_transition_time or 0)
+        if existing := condition(rs.status.conditions, REPLICA_FAILURE):
+            update = existing.status, existing.reason, existing.message
+            return _set_condition(
+                status, REPLICA_FAILURE, update, existing.last_transition_time or 0
+            )
     return _remove_condition(status, REPLICA_FAILURE)
 
 
 def with_rs_creation_condition(
     deployment: Deployment, new: str, made: Response, now: int
 ) -> Deployment:
-    """Return the Deployment with Progressing set to the result of creating ReplicaSet ``new``."""
+    """Return the Deployment with Progressing set to the result of creating a ReplicaSet.
+
+    ``new`` is the ReplicaSet's name, and ``made`` is the response to the create request.
+    """
     if not _has_progress_deadline(deployment):
         return deployment
     status = deployment.status
@@ -109,7 +114,7 @@ def is_deployment_complete(deployment: Deployment, status: DeploymentStatus) -> 
 
 
 def is_deployment_progressing(was: DeploymentStatus, now: DeploymentStatus) -> bool:
-    """Return whether the rollout progressed between two statuses."""
+    """Return whether the rollout progressed from the status ``was`` to the status ``now``."""
     return (
         now.updated_replicas > was.updated_replicas
         or now.replicas - now.updated_replicas < was.replicas - was.updated_replicas
@@ -122,8 +127,8 @@ def _progressing_update(
     deployment: Deployment, status: DeploymentStatus, new: ReplicaSet | None, now: int
 ) -> ConditionUpdate | None:
     """Return the update to the Progressing condition, or None to leave it unchanged."""
-    found = condition(deployment.status.conditions, "Progressing")
-    reason = "" if found is None else found.reason
+    existing = condition(deployment.status.conditions, "Progressing")
+    reason = "" if existing is None else existing.reason
     if deployment.spec.paused:
         return (
             None
@@ -138,7 +143,7 @@ def _progressing_update(
         return "True", NEW_RS_AVAILABLE_REASON, f"{description} has successfully progressed."
     if is_deployment_progressing(deployment.status, status):
         return "True", RS_UPDATED_REASON, f"{description} is progressing."
-    if found is None:
+    if existing is None:
         return (
             ("True", FOUND_NEW_RS_REASON, f'Found new replica set "{new.metadata.name}"')
             if new
@@ -166,9 +171,9 @@ def _set_condition(
     updated = Condition(
         type, value, now, reason, message, FrozenMap({_LAST_UPDATE_TIME: format_time(now)})
     )
-    before = condition(status.conditions, type)
-    if before is not None and before.status == value:
-        if before.reason == reason != RS_UPDATED_REASON:
+    existing = condition(status.conditions, type)
+    if existing is not None and existing.status == value:
+        if existing.reason == reason != RS_UPDATED_REASON:
             return status
-        updated = evolve(updated, last_transition_time=before.last_transition_time)
+        updated = evolve(updated, last_transition_time=existing.last_transition_time)
     return evolve(status, conditions=(*_remove_condition(status, type).conditions, updated))

@@ -177,21 +177,21 @@ def cleanup_unhealthy_replicas(
     """Scale down the old ReplicaSets, oldest first, by up to ``budget`` unavailable pods."""
     cleaned = []
     for rs in old:
-        gone = min(budget, max(0, rs.replicas - rs.available))
-        budget -= gone
-        cleaned.append(evolve(rs, replicas=rs.replicas - gone))
+        removed = min(budget, max(0, rs.replicas - rs.available))
+        budget -= removed
+        cleaned.append(evolve(rs, replicas=rs.replicas - removed))
     return tuple(cleaned)
 
 
 def _scale_down_old_replica_sets(
-    old: Sequence[ReplicaSetSize], spare: int
+    old: Sequence[ReplicaSetSize], budget: int
 ) -> tuple[ReplicaSetSize, ...]:
-    """Scale down the old ReplicaSets, oldest first, by up to ``spare`` pods in total."""
+    """Scale down the old ReplicaSets, oldest first, by up to ``budget`` pods in total."""
     shrunk = []
     for rs in old:
-        gone = min(rs.replicas, max(0, spare))
-        spare -= gone
-        shrunk.append(evolve(rs, replicas=rs.replicas - gone))
+        removed = min(rs.replicas, max(0, budget))
+        budget -= removed
+        shrunk.append(evolve(rs, replicas=rs.replicas - removed))
     return tuple(shrunk)
 
 
@@ -225,9 +225,9 @@ def sizes_after_scaling(
     unchanged. ``status_replicas`` is the Deployment's ``status.replicas``, the fallback for a
     ReplicaSet without the ``max-replicas`` annotation. With None, such a ReplicaSet gets no share.
     """
-    only = find_active_or_latest(rollout)
-    if only is not None:
-        return {} if only.replicas == strategy.replicas else {only.name: strategy.replicas}
+    single = find_active_or_latest(rollout)
+    if single is not None:
+        return {} if single.replicas == strategy.replicas else {single.name: strategy.replicas}
     if is_saturated(strategy, rollout.new):
         return {rs.name: 0 for rs in _active_replica_sets(rollout.old)}
     return _scale_proportionally(strategy, rollout, status_replicas) if rolling else {}
@@ -276,14 +276,16 @@ def _replica_set_fraction(
     """Return the change in size that keeps ``rs`` at the same share of the allowed total."""
     if strategy.replicas == 0:
         return -rs.replicas
-    measure = status_replicas if rs.max_replicas is None else rs.max_replicas
-    if measure is None:
+    previous_total = status_replicas if rs.max_replicas is None else rs.max_replicas
+    if previous_total is None:
         return 0
-    if measure == 0:
+    if previous_total == 0:
         # Older releases divide by zero: infinity converts to the smallest int32 (on amd64).
         return _wrap_int32(-(2**31) - rs.replicas)
     product = _wrap_int32(rs.replicas * strategy.most)
-    size = (2 * abs(product) + measure) // (2 * measure)  # a half rounds away from zero
+    size = (2 * abs(product) + previous_total) // (
+        2 * previous_total
+    )  # a half rounds away from zero
     return _wrap_int32((size if product > 0 else -size) - rs.replicas)
 
 

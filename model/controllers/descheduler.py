@@ -28,22 +28,23 @@ def reconcile(view: View, key: str) -> Reconciling:
     constraints = (
         (p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints
     )
-    for namespace, spread in dict.fromkeys(constraints):
+    for namespace, constraint in dict.fromkeys(constraints):
         matching = [
             p
             for p in pods
             if p.metadata.namespace == namespace
-            and matches(spread.label_selector, p.metadata.labels)
+            and matches(constraint.label_selector, p.metadata.labels)
         ]
         domains: dict[str, list[Pod]] = {}
         for node in view.list(Node):
-            if spread.topology_key in node.metadata.labels:
-                in_domain = domains.setdefault(node.metadata.labels[spread.topology_key], [])
+            if constraint.topology_key in node.metadata.labels:
+                in_domain = domains.setdefault(node.metadata.labels[constraint.topology_key], [])
                 in_domain += [pod for pod in matching if pod.spec.node_name == node.metadata.name]
         ranked = sorted(domains.values(), key=len)
-        managed = [pod for fullest in ranked[-1:] for pod in fullest if controller_of(pod)]
-        if managed and len(ranked[-1]) - len(ranked[0]) > spread.max_skew:
-            yield Evict(key_of(managed[-1]))
+        # The pods of the fullest domain, if there is one, that a controller would recreate.
+        evictable = [pod for fullest in ranked[-1:] for pod in fullest if controller_of(pod)]
+        if evictable and len(ranked[-1]) - len(ranked[0]) > constraint.max_skew:
+            yield Evict(key_of(evictable[-1]))
             break
     return Reconciled(INTERVAL_SECONDS)
 

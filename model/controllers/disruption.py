@@ -165,11 +165,11 @@ def _controller_scale(
     return None if replicas is None else (owner.uid, replicas)
 
 
-def _to_selected_pod(pod: Pod, managers: Mapping[Uid, Uid]) -> SelectedPod:
+def _to_selected_pod(pod: Pod, scale_owners: Mapping[Uid, Uid]) -> SelectedPod:
     owner = controller_of(pod)
     return SelectedPod(
         pod.metadata.name,
-        NO_CONTROLLER_UID if owner is None else managers.get(owner.uid, owner.uid),
+        NO_CONTROLLER_UID if owner is None else scale_owners.get(owner.uid, owner.uid),
         ready=pod.status.ready,
         terminating=is_deleting(pod),
     )

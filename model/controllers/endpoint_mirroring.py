@@ -129,13 +129,13 @@ def _address_to_endpoint(address: UntypedFields, *, ready: bool) -> Endpoint:
     return endpoint
 
 
-def _mirrored_endpoints_key(each: EndpointSlice) -> str:
+def _mirrored_endpoints_key(endpoint_slice: EndpointSlice) -> str:
     """Return the key of the Endpoints that a slice mirrors, or ""."""
-    labels = each.metadata.labels
+    labels = endpoint_slice.metadata.labels
     name = (
         labels.get(SERVICE_NAME_LABEL) if labels.get(MANAGED_BY_LABEL) == MANAGED_BY_VALUE else ""
     )
-    return f"{each.metadata.namespace}/{name}" if name else ""
+    return f"{endpoint_slice.metadata.namespace}/{name}" if name else ""
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -62,9 +62,13 @@ def plan_slice_writes(
 
 
 def is_placeholder_slice(slices: Sequence[EndpointSlice], empty: EndpointSlice) -> bool:
-    """Return whether the slices are one like ``empty``, with any owner (anomaly J21)."""
-    found = [(each.endpoints, each.ports, each.metadata.labels) for each in slices]
-    return found == [((), (), empty.metadata.labels)]
+    """Return whether ``slices`` is just one slice, without endpoints and like ``empty``.
+
+    As upstream, its owner is not compared, so a recreated Service keeps the placeholder of its
+    predecessor (anomaly J21).
+    """
+    contents = [(each.endpoints, each.ports, each.metadata.labels) for each in slices]
+    return contents == [((), (), empty.metadata.labels)]
 
 
 def _endpoint_identity(endpoint: Endpoint) -> Hashable:

@@ -62,11 +62,11 @@ LostSlices = frozenset[tuple[str, str]] | None
 
 def service_selects_pod(service: Service, pod: Pod) -> bool:
     """Return whether the Service selects the pod. A Service without a selector selects none."""
-    wanted = service.spec.selector
+    selector = service.spec.selector
     return (
-        bool(wanted)
+        bool(selector)
         and service.metadata.namespace == pod.metadata.namespace
-        and wanted.items() <= pod.metadata.labels.items()
+        and selector.items() <= pod.metadata.labels.items()
     )
 
 
@@ -217,29 +217,36 @@ def empty_slice(service: Service) -> EndpointSlice:
 
 
 def _track_lost_slices(lost: LostSlices, event: WatchEvent) -> LostSlices:
-    """Remember each slice that its labels take from its Service, until they give it back.
+    """Remember each slice that is relabelled away from its Service, until that is undone.
 
-    The tracker still expects that slice, so ``StaleSlices`` fails every sync (anomaly J20). It
-    tracks the slices that it has written; here, that is assumed of any with a generated name.
+    The tracker still expects that slice, so ``StaleSlices`` fails every sync and the Service gets
+    no further endpoint updates (anomaly J20). It tracks the slices that it has written; here, that
+    is assumed of any with a generated name.
     """
     obj, old, pairs = event.obj, event.old, lost or frozenset()
     if event.kind == Service.kind and event.type == "DELETED":
         return frozenset(each for each in pairs if each[0] != event.key) or None
     if event.kind != EndpointSlice.kind or old is None or not old.metadata.generate_name:
         return lost
-    was, now = service_key_of_slice(old), service_key_of_slice(obj)
-    if was == now:
+    old_service, new_service = service_key_of_slice(old), service_key_of_slice(obj)
+    if old_service == new_service:
         return lost
-    pairs -= {(now, obj.metadata.uid)}
-    return (pairs | {(was, old.metadata.uid)} if was else pairs) or None
+    pairs -= {(new_service, obj.metadata.uid)}
+    return (pairs | {(old_service, old.metadata.uid)} if old_service else pairs) or None
 
 
 def _has_only_become_terminal(old: Pod, pod: Pod) -> bool:
-    """Return whether a pod became terminal, unnoticed by ``podEndpointsChanged`` (anomaly J23)."""
+    """Return whether a pod became terminal without any other change to its endpoint.
+
+    Upstream's ``podEndpointsChanged`` does not notice this, so the pod stays in its EndpointSlices
+    (anomaly J23).
+    """
     if not is_terminal(pod) or is_terminal(old) or is_deleting(pod) or is_deleting(old):
         return False
-    was, now = ((e.status.ready, e.status.pod_ip, e.metadata.labels) for e in (old, pod))
-    return was == now and bool(pod.status.pod_ip)
+    old_fields, new_fields = (
+        (e.status.ready, e.status.pod_ip, e.metadata.labels) for e in (old, pod)
+    )
+    return old_fields == new_fields and bool(pod.status.pod_ip)
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -40,9 +40,9 @@ def reconcile(view: View, key: str) -> Reconciling:
 def _build_ephemeral_pvc(pod: Pod, key: str, template: UntypedFields) -> PersistentVolumeClaim:
     namespace, name = split_namespace_key(key)
     metadata = thaw(nested_object(template, "metadata")) | {"name": name, "namespace": namespace}
-    head = {"apiVersion": "v1", "kind": PersistentVolumeClaim.kind, "metadata": metadata}
+    without_spec = {"apiVersion": "v1", "kind": PersistentVolumeClaim.kind, "metadata": metadata}
     claim: PersistentVolumeClaim = decode_object(
-        head | {"spec": thaw(nested_object(template, "spec"))}
+        without_spec | {"spec": thaw(nested_object(template, "spec"))}
     )
     return evolve(claim, metadata=evolve(claim.metadata, owner_references=(owner_of(pod),)))
 

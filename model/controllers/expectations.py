@@ -61,9 +61,12 @@ class Expectations:
 
 @frozen
 class CountedExpectations(Expectations):
-    """Expectations that any pod's deletion lowers, as a real DaemonSet's (anomaly D22).
+    """Expectations that the deletion of any pod lowers, as in a real DaemonSet controller.
 
-    ``forgotten``: the UID of the last pod for whose deletion another pod's was counted.
+    One deletion can thus be counted twice, and the controller syncs on a stale cache (anomaly D22).
+
+    ``forgotten``: the UID of the last pod whose expected deletion was dropped because another pod's
+    was observed.
     """
 
     forgotten: str = ""
@@ -95,7 +98,10 @@ def with_expectations_expiry(result: Reconciled, seconds: int | None) -> Reconci
 
 
 def seconds_until_expiry(memory: ExpectationsByOwner, uid: str) -> int | None:
-    """Return the most seconds until the owner's expectations expire, or None if they are met."""
+    """Return an upper bound on the seconds until the owner's expectations expire.
+
+    Return None if they are met.
+    """
     return None if uid not in memory or memory[uid].fulfilled else EXPECTATIONS_TTL + 1
 
 
@@ -155,7 +161,7 @@ def delete_pods(
 def _set_expectations(
     uid: str, creations: int, gone: Sequence[Pod], now: int
 ) -> Program[Effect, Any, None]:
-    """Set the owner's expectations to ``creations`` new pods and the deletion of ``gone``."""
+    """Expect ``creations`` new pods for the owner, and the deletion of ``gone``."""
     memory: ExpectationsByOwner = yield Recall()
     before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
     yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
@@ -172,8 +178,10 @@ def _lower_expectations(
 
 
 def update_expectations(memory: ExpectationsByOwner, event: WatchEvent) -> ExpectationsByOwner:
-    """Lower expectations when a pod is added or starts terminating; drop those of a deleted
-    owner. A pod that is already terminating when it is added counts only as deleted (``addPod``).
+    """Lower the expectations when a pod is added or starts terminating.
+
+    Those of a deleted owner are dropped. A pod that is already terminating when it is added counts
+    only as deleted (``addPod``).
     """
     obj, gone = event.obj, object_removed_by(event)
     if event.kind != Pod.kind:

@@ -4,8 +4,10 @@ Models ``pkg/controller/garbagecollector/garbagecollector.go``. Owners are ident
 name. An owner missing from the cache counts as deleted only once the API server confirms it. An
 object is deleted when each of its owners is either gone or waiting for its dependents
 (``foregroundDeletion``). An owner of an unwatched kind cannot be looked up and counts as present.
+
 Every write is conditional on the resourceVersion on which the decision was based, except a deletion
-that is retried after a conflict (anomaly I20).
+that is retried after a conflict. That one can delete an object that has just been given a live
+owner (anomaly I20).
 
 All configurations run the same program; collectors differ only in the kinds they watch.
 """
@@ -44,7 +46,7 @@ from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
-HOLDS, WAITS, GONE, UNSEEN = "holds", "waits", "gone", "unseen"
+OWNER_PRESENT, WAITS, GONE, OWNER_UNCACHED = "holds", "waits", "gone", "unseen"
 """Owner states: present; waiting for its dependents; deleted; present but not yet in the cache."""
 
 UNCACHED_OWNER_RETRY_SECONDS = 1
@@ -82,14 +84,15 @@ def resolve_owner_kind(view: View, owner: OwnerReference) -> Kind | None:
     if ALL_KINDS_STREAM not in view.kinds:
         kind = owner_reference_kind(owner)
         return kind_by_name(kind) if kind in view.kinds else None
-    row = find_kind(owner.api_version, owner.kind)
-    if row is not None:
-        return row
-    name = f"{CustomResourceDefinition.kind} "
-    for _, each in view.cache(ALL_KINDS_STREAM).objects.items_between(name, f"{name}~"):
-        for names, row in kinds_from_crd(each.obj):
+    kind_info = find_kind(owner.api_version, owner.kind)
+    if kind_info is not None:
+        return kind_info
+    crd_prefix = f"{CustomResourceDefinition.kind} "
+    # "~" sorts after every character of a name, so this range is all cached CRDs.
+    for _, each in view.cache(ALL_KINDS_STREAM).objects.items_between(crd_prefix, f"{crd_prefix}~"):
+        for names, kind_info in kinds_from_crd(each.obj):
             if names == (owner.api_version, owner.kind):
-                return row
+                return kind_info
     return None
 
 
@@ -111,15 +114,16 @@ def possible_owner_keys(
             yield row.name, f"{namespace}/{owner.name}"
 
 
-def _possible_scopes(view: View, row: Kind) -> tuple[bool, ...]:
+def _possible_scopes(view: View, kind_info: Kind) -> tuple[bool, ...]:
     """Return the possible values of ``namespaced`` for a kind.
 
     A collector that does not watch CRDs infers a custom kind's scope from a cached object, and must
     try both scopes while there is none.
     """
-    if row.name in KINDS or ALL_KINDS_STREAM in view.kinds:
-        return (row.namespaced,)
-    return next((("/" in key,) for key in view.cache(row.name).objects), (True, False))
+    if kind_info.name in KINDS or ALL_KINDS_STREAM in view.kinds:
+        return (kind_info.namespaced,)
+    # The key of a namespaced object contains a slash.
+    return next((("/" in key,) for key in view.cache(kind_info.name).objects), (True, False))
 
 
 def is_deleting_dependents(obj: KubeObject) -> bool:
@@ -129,13 +133,13 @@ def is_deleting_dependents(obj: KubeObject) -> bool:
 
 def _cached_owner_state(view: View, obj: KubeObject, owner: OwnerReference) -> str | None:
     """Return the owner's state according to the cache, or None if a live lookup is needed."""
-    place = next(possible_owner_keys(view, obj, owner), None)
-    if place is None:
-        return HOLDS
-    shown = get_cached_object(view, *place)
+    kind_and_key = next(possible_owner_keys(view, obj, owner), None)
+    if kind_and_key is None:
+        return OWNER_PRESENT
+    shown = get_cached_object(view, *kind_and_key)
     if shown is None or shown.obj.metadata.uid != owner.uid:
         return None
-    return WAITS if is_deleting_dependents(shown.obj) else HOLDS
+    return WAITS if is_deleting_dependents(shown.obj) else OWNER_PRESENT
 
 
 # -- reconciling one object ---------------------------------------------------------------------
@@ -159,7 +163,7 @@ def look_up_owner_state(
         if not is_owner_gone(live, owner.uid):
             if not live.ok:
                 return live
-            return WAITS if is_deleting_dependents(live.obj) else UNSEEN
+            return WAITS if is_deleting_dependents(live.obj) else OWNER_UNCACHED
     return GONE
 
 
@@ -179,13 +183,13 @@ def reconcile(view: View, item: GcQueueItem) -> Reconciling:
         if isinstance(state, Response):
             return requeue_after_error(state)
         states.append(state)
-        if state in (HOLDS, UNSEEN):
+        if state in (OWNER_PRESENT, OWNER_UNCACHED):
             live_owners = (*live_owners, owner)
     if live_owners == owners:
         retry = Reconciled(
             UNCACHED_OWNER_RETRY_SECONDS, "the owner exists but is not in the cache yet"
         )
-        return retry if UNSEEN in states else None
+        return retry if OWNER_UNCACHED in states else None
     if live_owners:
         return (yield from _update_owner_references(entry, live_owners))
     dependents = dependents_of(view, obj.metadata.uid)
@@ -210,8 +214,11 @@ def _unblock_owner_references(
     if failed is not None:
         live: Response = yield Get(entry.obj.kind, key_of(entry.obj))
         if live.ok and is_deleting_dependents(live.obj):
-            was, now = entry.obj.metadata, live.obj.metadata
-            if (now.uid, now.owner_references) == (was.uid, was.owner_references):
+            cached_meta, live_meta = entry.obj.metadata, live.obj.metadata
+            if (live_meta.uid, live_meta.owner_references) == (
+                cached_meta.uid,
+                cached_meta.owner_references,
+            ):
                 return (
                     yield from _update_owner_references(
                         CachedObject(live.obj, live.resource_version), owners
@@ -336,13 +343,15 @@ def _waiting_owner_by_uid(
     view: View, obj: KubeObject, owner: OwnerReference
 ) -> Iterator[GcQueueItem]:
     """Yield the owner if it waits, though the reference is invalid: it blocks by UID alone."""
-    row = resolve_owner_kind(view, owner)
-    if row is None:
+    kind_info = resolve_owner_kind(view, owner)
+    if kind_info is None:
         caches = () if owner_reference_kind(owner) in KINDS else tuple(view.caches)
     elif obj.metadata.namespace and _cached_owner_state(view, obj, owner):
         return
     else:
-        caches = (view.cache(ALL_KINDS_STREAM if ALL_KINDS_STREAM in view.kinds else row.name),)
+        caches = (
+            view.cache(ALL_KINDS_STREAM if ALL_KINDS_STREAM in view.kinds else kind_info.name),
+        )
     for each in (entry.obj for cache in caches for entry in cache.objects.values()):
         if each.metadata.uid == owner.uid and is_deleting_dependents(each):
             yield GcQueueItem(each.kind, key_of(each))
@@ -356,7 +365,8 @@ def _needs_gc_processing(view: View, obj: KubeObject) -> bool:
             FOREGROUND_FINALIZER in metadata.finalizers or ORPHAN_FINALIZER in metadata.finalizers
         )
     return any(
-        _cached_owner_state(view, obj, owner) != HOLDS for owner in metadata.owner_references
+        _cached_owner_state(view, obj, owner) != OWNER_PRESENT
+        for owner in metadata.owner_references
     )
 
 
@@ -387,14 +397,18 @@ not pay for their informers.
 _SET_DEPENDENT_KINDS = ("ControllerRevision", "PersistentVolumeClaim")
 _SEPARATELY_COLLECTED_KINDS = (*BATCH_KINDS, *STATEFUL_AND_DAEMON_KINDS, *_SET_DEPENDENT_KINDS)
 _MAIN_COLLECTOR_KINDS = [
-    row for row in KIND_TABLE if row.acted_on and row.kind not in _SEPARATELY_COLLECTED_KINDS
+    kind_info
+    for kind_info in KIND_TABLE
+    if kind_info.acted_on and kind_info.kind not in _SEPARATELY_COLLECTED_KINDS
 ]
 
 GARBAGE_COLLECTOR = new_garbage_collector(
     "garbage-collector",
     (
-        *sorted(row.kind for row in _MAIN_COLLECTOR_KINDS if is_owner_kind(row.kind)),
-        *(row.kind for row in _MAIN_COLLECTOR_KINDS if row.owners),
+        *sorted(
+            kind_info.kind for kind_info in _MAIN_COLLECTOR_KINDS if is_owner_kind(kind_info.kind)
+        ),
+        *(kind_info.kind for kind_info in _MAIN_COLLECTOR_KINDS if kind_info.owners),
     ),
 )
 """Collector for Deployments, ReplicaSets, Services and their dependents."""

@@ -58,9 +58,15 @@ OPTIONAL_NAMESPACED_KINDS = (*CLAIM_KINDS, *NAMESPACED_STORED_KINDS)
 def namespaced_kinds(view: View) -> Iterator[str]:
     """Yield all namespaced kinds, including custom ones. Rare kinds count only if watched."""
     absent = set(OPTIONAL_NAMESPACED_KINDS).difference(view.kinds)
-    yield from (row.name for row in KIND_TABLE if row.namespaced and row.name not in absent)
+    yield from (
+        kind_info.name
+        for kind_info in KIND_TABLE
+        if kind_info.namespaced and kind_info.name not in absent
+    )
     for definition in view.list(CustomResourceDefinition):
-        yield from (row.name for _, row in kinds_from_crd(definition) if row.namespaced)
+        yield from (
+            kind_info.name for _, kind_info in kinds_from_crd(definition) if kind_info.namespaced
+        )
 
 
 def delete_all_of_kind(

@@ -60,8 +60,8 @@ def template_hash(template: PodTemplate, collision_count: int) -> str:
 
     The hash covers the template's JSON, so it does not depend on which fields the model reads.
     """
-    hashed = _base_template_hash(template)
-    return f"{hashed}c{collision_count}" if collision_count else hashed
+    hash_value = _base_template_hash(template)
+    return f"{hash_value}c{collision_count}" if collision_count else hash_value
 
 
 @memoize_recent_calls(256)
@@ -82,11 +82,11 @@ def is_hash_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
 
 def has_same_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has the Deployment's template, ignoring the hash label."""
-    template, wanted = rs.spec.template, deployment.spec.template
-    has_labels = template.labels.discard(POD_TEMPLATE_HASH_LABEL) == wanted.labels.discard(
+    template, desired = rs.spec.template, deployment.spec.template
+    has_labels = template.labels.discard(POD_TEMPLATE_HASH_LABEL) == desired.labels.discard(
         POD_TEMPLATE_HASH_LABEL
     )
-    return has_labels and with_template_labels(template, wanted.labels) == wanted
+    return has_labels and with_template_labels(template, desired.labels) == desired
 
 
 def with_template_labels(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
@@ -138,16 +138,17 @@ def new_replica_set(
 ) -> ReplicaSet:
     """Build the ReplicaSet for the Deployment's template, with its initial replica count."""
     meta, spec = deployment.metadata, deployment.spec
-    hashed = template_hash(spec.template, deployment.status.collision_count)
+    hash_value = template_hash(spec.template, deployment.status.collision_count)
     total = sum(rs.spec.replicas for rs in owned)
     replicas = new_replica_set_replicas(strategy, total, 0)
-    labels = spec.template.labels.set(POD_TEMPLATE_HASH_LABEL, hashed)
+    labels = spec.template.labels.set(POD_TEMPLATE_HASH_LABEL, hash_value)
     selector = evolve(
-        spec.selector, match_labels=spec.selector.match_labels.set(POD_TEMPLATE_HASH_LABEL, hashed)
+        spec.selector,
+        match_labels=spec.selector.match_labels.set(POD_TEMPLATE_HASH_LABEL, hash_value),
     )
     return ReplicaSet(
         ObjectMeta(
-            name=f"{meta.name[: 252 - len(hashed)]}-{hashed}",  # generateReplicaSetName
+            name=f"{meta.name[: 252 - len(hash_value)]}-{hash_value}",  # generateReplicaSetName
             namespace=meta.namespace,
             labels=labels,
             annotations=copy_annotations(
@@ -164,7 +165,7 @@ def new_replica_set(
 def with_replicas_annotations(
     notes: FrozenMap[str, str], strategy: ResolvedStrategy
 ) -> FrozenMap[str, str]:
-    """Return the annotations with desired-replicas and max-replicas set from the strategy."""
+    """Return the annotations ``notes`` with desired-replicas and max-replicas set."""
     return notes.set(DESIRED_REPLICAS_ANNOTATION, str(strategy.replicas)).set(
         MAX_REPLICAS_ANNOTATION, str(strategy.most)
     )
@@ -173,7 +174,10 @@ def with_replicas_annotations(
 def copy_annotations(
     notes: FrozenMap[str, str], of: Deployment | ReplicaSet
 ) -> FrozenMap[str, str]:
-    """Return the annotations updated with those of ``of``, except ``_ANNOTATIONS_TO_SKIP``."""
+    """Return the annotations ``notes``, updated with those of the object ``of``.
+
+    The ones in ``_ANNOTATIONS_TO_SKIP`` are not copied.
+    """
     source = of.metadata.annotations
     return notes.update(
         {key: value for key, value in source.items() if key not in _ANNOTATIONS_TO_SKIP}
@@ -193,12 +197,13 @@ def apply_rollback_annotation(deployment: Deployment, owned: list[ReplicaSet]) -
     """
     by_revision = {revision_of(rs): rs for rs in owned if revision_of(rs)}
     requested = int_annotation(deployment, ROLLBACK_TO_ANNOTATION)
-    wanted = {requested} & by_revision.keys() if requested else sorted(by_revision)[-2:-1]
+    # At most one revision: the requested one if it exists, or by default the second newest.
+    target_revisions = {requested} & by_revision.keys() if requested else sorted(by_revision)[-2:-1]
     annotations, template = (
         deployment.metadata.annotations.discard(ROLLBACK_TO_ANNOTATION),
         deployment.spec.template,
     )
-    for rs in map(by_revision.__getitem__, wanted):
+    for rs in map(by_revision.__getitem__, target_revisions):
         if not has_same_template(rs, deployment):
             template = with_template_labels(
                 rs.spec.template, rs.spec.template.labels.discard(POD_TEMPLATE_HASH_LABEL)

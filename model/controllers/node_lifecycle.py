@@ -92,8 +92,9 @@ class NodeLifecycleMemory:
 
 
 def pod_delete_request(key: ObjectKey) -> Delete:
-    """Return the request that evicts a pod from a lost node. As upstream, it deletes by name
-    only.
+    """Return the request that evicts a pod from a lost node.
+
+    As upstream, it deletes by name only, without a UID precondition.
     """
     return Delete("Pod", key)
 
@@ -134,8 +135,9 @@ def reconcile(view: View, key: str) -> Reconciling:
 def observe_heartbeats(
     view: View, memory: NodeLifecycleMemory, nodes: Sequence[Node]
 ) -> FrozenMap[NodeName, ObservedHeartbeat]:
-    """Return each node's last heartbeat, which is now if its Lease was renewed since the last
-    sync.
+    """Return each node's last heartbeat.
+
+    It counts as observed now if the node's Lease was renewed since the last sync.
     """
     heard = {}
     for node in nodes:
@@ -184,11 +186,12 @@ def _group_nodes_by_zone(nodes: Sequence[Node]) -> dict[str, list[Node]]:
     return zones
 
 
-def _compute_zone_state(nodes: Sequence[Node], silent: set[str]) -> ZoneState:
-    lost = sum(
-        each.metadata.name in silent or ready_condition_status(each) != "True" for each in nodes
+def _compute_zone_state(nodes: Sequence[Node], unresponsive: set[str]) -> ZoneState:
+    not_ready = sum(
+        each.metadata.name in unresponsive or ready_condition_status(each) != "True"
+        for each in nodes
     )
-    return zone_state(len(nodes) - lost, lost)
+    return zone_state(len(nodes) - not_ready, not_ready)
 
 
 def _pick_nodes_to_taint(

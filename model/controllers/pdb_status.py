@@ -95,8 +95,8 @@ def _expected_pod_count(
 ) -> tuple[int, int] | None:
     """Return (expected pods, desired healthy), or None if a required scale is missing."""
     controllers = {pod.controller for pod in pods}
-    is_known = all(controller in scales for controller in controllers)
-    scale = sum(scales[controller] for controller in controllers) if is_known else None
+    has_all_scales = all(controller in scales for controller in controllers)
+    scale = sum(scales[controller] for controller in controllers) if has_all_scales else None
     return expected_and_desired_healthy(budget, len(pods), scale)
 
 

@@ -130,9 +130,9 @@ def reconcile(view: View, key: str) -> Reconciling:
 def _restore_bind_annotation(view: View, claim: PersistentVolumeClaim) -> Reconciling:
     """Restore the annotation of a bound claim, which a replacement of the object removes."""
     name = claim.spec.rest.get("volumeName")
-    if not name or (marked := _bind_claim_to_volume(view, claim, name)) == claim:
+    if not name or (annotated := _bind_claim_to_volume(view, claim, name)) == claim:
         return None
-    response: Response = yield view.update(marked)
+    response: Response = yield view.update(annotated)
     return None if response.ok else try_again(response.reason)
 
 
@@ -195,7 +195,7 @@ def _consumer_pod_node(view: View, claim: PersistentVolumeClaim) -> str:
 def build_provisioned_volume(
     claim: PersistentVolumeClaim, of: StorageClass, node: Node | None
 ) -> PersistentVolume:
-    """Return the volume that the storage class's provisioner creates for the claim.
+    """Return the volume that the provisioner of the StorageClass ``of`` creates for a claim.
 
     If ``node`` is given, node affinity pins the volume to that node's zone. A ReadWriteMany file
     system is served over the network, so only ``allowedTopologies`` gives it a zone.
@@ -219,10 +219,12 @@ def build_provisioned_volume(
         of.metadata.name,
         UntypedFields(rest),
     )
-    marks = FrozenMap(
+    annotations = FrozenMap(
         {NO_ATTACH_ANNOTATION: "true"} if NO_ATTACH_ANNOTATION in of.metadata.annotations else {}
     )
-    return with_claim_ref(PersistentVolume(ObjectMeta(name, "", annotations=marks), spec), claim)
+    return with_claim_ref(
+        PersistentVolume(ObjectMeta(name, "", annotations=annotations), spec), claim
+    )
 
 
 def bound_claim_status_fields(volume: PersistentVolume) -> UntypedFields:
@@ -251,14 +253,16 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
         pods = (pod for pod in (event.obj, event.old) if pod and pod.spec.node_name)
         return tuple(key for pod in pods for key in pod_claim_keys(pod))
     if event.kind == PersistentVolumeClaim.kind:
-        own = (key_of(e) for e in view.list(PersistentVolume) if claim_ref_of(e)[0] == event.key)
-        return (event.key, *own)
+        claimed_volumes = (
+            key_of(e) for e in view.list(PersistentVolume) if claim_ref_of(e)[0] == event.key
+        )
+        return (event.key, *claimed_volumes)
     if event.kind == Node.kind:
         return _unbound_claims_for_node(view, event)
-    waiting = tuple(
+    unbound_claims = tuple(
         key_of(claim) for claim in view.list(PersistentVolumeClaim) if claim.status.phase != BOUND
     )
-    return (event.key, *waiting) if event.kind == PersistentVolume.kind else waiting
+    return (event.key, *unbound_claims) if event.kind == PersistentVolume.kind else unbound_claims
 
 
 PV_CONTROLLER = Controller(

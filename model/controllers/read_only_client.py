@@ -25,23 +25,27 @@ RESYNC_PERIOD_SECONDS = 10
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """List pods with a consistent read, then issue one of the other reads, in rotation."""
-    turn, known = yield Recall()
+    # Which of the four read variants is next, and the resourceVersion of the last list.
+    variant_index, known_version = yield Recall()
     newest: Response = yield List(Pod.kind)
     if newest.ok:
-        known = newest.resource_version
-    yield _read_request_variants(view, known)[turn]
-    yield Remember(((turn + 1) % 4, known))
-    return Reconciled(RESYNC_PERIOD_SECONDS, f"listed Pods at resourceVersion {known}")
+        known_version = newest.resource_version
+    yield _read_request_variants(view, known_version)[variant_index]
+    yield Remember(((variant_index + 1) % 4, known_version))
+    return Reconciled(RESYNC_PERIOD_SECONDS, f"listed Pods at resourceVersion {known_version}")
 
 
-def _read_request_variants(view: View, known: Revision) -> tuple[Get | List, ...]:
-    """Return the alternative read requests; ``known`` is a resourceVersion that has existed."""
+def _read_request_variants(view: View, known_version: Revision) -> tuple[Get | List, ...]:
+    """Return the alternative read requests.
+
+    ``known_version`` is a resourceVersion that has existed.
+    """
     pods = view.list(Pod)
     return (
         Get(Pod.kind, key_of(pods[0]) if pods else "default/nobody"),
         List(Pod.kind, resource_version=0),
-        List(Pod.kind, resource_version=known),
-        List(Pod.kind, resource_version=known, exact=True),
+        List(Pod.kind, resource_version=known_version),
+        List(Pod.kind, resource_version=known_version, exact=True),
     )
 
 

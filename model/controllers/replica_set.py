@@ -80,6 +80,12 @@ def sync_replication_controller(view: View, key: str) -> Reconciling:
 def _sync_replica_set(
     view: View, rs: ReplicaSetLike | None, compared_at: int | None, *, in_full: bool = False
 ) -> Reconciling:
+    """Create or delete pods to match ``spec.replicas``, then write the status.
+
+    ``compared_at`` is the time at which pod ages are compared to rank them for deletion, or None to
+    compare times exactly, as 1.20 does. With ``in_full``, the status also gets the fields that only
+    clients read.
+    """
     if rs is None:
         return Reconciled(note="the object no longer exists")
     uid = rs.metadata.uid
@@ -158,12 +164,12 @@ def indirectly_related_pods(view: View, rs: ReplicaSetLike) -> list[Pod]:
     without a controller has no related pods, so nodes do not affect its ranking.
     """
     owner = controller_of(rs)
-    family = () if owner is None else view.managed_by(ReplicaSet, owner.uid)
+    siblings = () if owner is None else view.managed_by(ReplicaSet, owner.uid)
     pods = (pod for pod in view.list(Pod, rs.metadata.namespace) if is_active(pod))
     return [
         pod
         for pod in pods
-        if any(matches(each.spec.selector, pod.metadata.labels) for each in family)
+        if any(matches(each.spec.selector, pod.metadata.labels) for each in siblings)
     ]
 
 

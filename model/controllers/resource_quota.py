@@ -89,8 +89,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         }
     )
     if status != old_status:
-        wanted = evolve(quota, status=evolve(quota.status, rest=status))
-        response: Response = yield view.update_status(wanted)
+        updated = evolve(quota, status=evolve(quota.status, rest=status))
+        response: Response = yield view.update_status(updated)
         if not response.ok:
             return requeue_after_error(response)
     return Reconciled(requeue_after=RESYNC_SECONDS)
@@ -105,6 +105,7 @@ def _changes_quota_scope(event: WatchEvent) -> bool:
 
 def _changes_pod_usage(event: WatchEvent) -> bool:
     """Return whether a resize has changed what a pod is charged."""
+    # A pod's generation is 1 until its spec changes.
     if not isinstance(event.old, Pod) or event.obj.metadata.generation < 2:
         return False
     return desired_resources(effective_resource_spec(event.old)) != desired_resources(

@@ -102,32 +102,32 @@ def _revision_sort_key(revision: ControllerRevision) -> tuple[int, int, str]:
 
 
 def _create_controller_revision(
-    owner: RevisionOwner, every: tuple[ControllerRevision, ...], patch: FrozenJson, number: int
+    owner: RevisionOwner, revisions: tuple[ControllerRevision, ...], patch: FrozenJson, number: int
 ) -> Program[Effect, Any, RevisionHistory | Response]:
     """Create the revision, incrementing the collision count until its name is unique."""
     collisions = owner.status.collision_count
     while True:
-        wanted = new_revision(owner, patch, number, collisions)
-        response: Response = yield Create(wanted)
+        revision = new_revision(owner, patch, number, collisions)
+        response: Response = yield Create(revision)
         if response.reason == "AlreadyExists":
-            response = yield Get(ControllerRevision.kind, key_of(wanted))
+            response = yield Get(ControllerRevision.kind, key_of(revision))
             if response.ok and response.obj.data != patch:
                 collisions += 1
                 continue
         if not response.ok:
             return response
-        return RevisionHistory((*every, response.obj), response.obj, collisions)
+        return RevisionHistory((*revisions, response.obj), response.obj, collisions)
 
 
 def new_revision(
     owner: RevisionOwner, patch: FrozenJson, number: int, collisions: int
 ) -> ControllerRevision:
     """Build a ControllerRevision for the owner's template."""
-    hashed = hash_controller_revision(patch, collisions)
+    revision_hash = hash_controller_revision(patch, collisions)
     metadata = ObjectMeta(
-        name=f"{owner.metadata.name}-{hashed}",
+        name=f"{owner.metadata.name}-{revision_hash}",
         namespace=owner.metadata.namespace,
-        labels=owner.spec.template.labels.set(REVISION_HASH_LABEL, hashed),
+        labels=owner.spec.template.labels.set(REVISION_HASH_LABEL, revision_hash),
         annotations=owner.metadata.annotations,
         owner_references=(owner_of(owner),),
     )
@@ -151,6 +151,9 @@ def truncate_history(
 def revisions_over_limit(
     every: Sequence[ControllerRevision], limit: int, live: set[str]
 ) -> Sequence[ControllerRevision]:
-    """Return the unused revisions in excess of ``limit``, oldest first."""
+    """Return the unused revisions in excess of ``limit``, oldest first.
+
+    ``every`` has all the revisions, oldest first, and ``live`` the names of those in use.
+    """
     history = [each for each in every if each.metadata.name not in live]
     return history[: max(0, len(history) - limit)]

@@ -53,6 +53,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     namespace = view.get(Namespace, key)
     if namespace is None or is_deleting(namespace):
         return None
+    # ``Recall`` returns the controller's memory: here, the configured root CA.
     wanted, existing = (
         root_ca_config_map(key, (yield Recall())),
         view.get(ConfigMap, f"{key}/{ROOT_CA_CONFIG_MAP}"),

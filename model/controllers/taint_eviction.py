@@ -99,7 +99,7 @@ def due_eviction_keys(evictions: ScheduledEvictions, now: int) -> tuple[ObjectKe
 def with_disruption_target(status: PodStatus, reason: str, now: int) -> PodStatus:
     """Return the status with the DisruptionTarget condition set, which a Job can match on."""
     conditions = {each.type: each for each in status.conditions}
-    before = conditions.get(DISRUPTION_TARGET)
-    since = before.last_transition_time if before and before.status == "True" else now
+    previous = conditions.get(DISRUPTION_TARGET)
+    since = previous.last_transition_time if previous and previous.status == "True" else now
     conditions[DISRUPTION_TARGET] = Condition(DISRUPTION_TARGET, "True", since, reason)
     return evolve(status, conditions=tuple(conditions.values()))

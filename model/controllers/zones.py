@@ -44,6 +44,7 @@ def zone_state(ready: int, silent: int) -> ZoneState:
     """Return the state of a zone with ``ready`` ready nodes and ``silent`` not-ready nodes."""
     if silent and not ready:
         return ZoneState.FULL
+    # 55% is the default of ``--unhealthy-zone-threshold``.
     if silent > 2 and 100 * silent >= 55 * (silent + ready):
         return ZoneState.PARTIAL
     return ZoneState.NORMAL

@@ -58,8 +58,8 @@ class RunCompaction(Action):
 
 def _why_not_run_compaction(state: EtcdState, action: RunCompaction) -> str | None:
     server = state.server(action.server)
-    runs = server is not None and server.file.finished < server.store.compact_revision
-    return None if runs else f"server {action.server} has no compaction in progress"
+    in_progress = server is not None and server.file.finished < server.store.compact_revision
+    return None if in_progress else f"server {action.server} has no compaction in progress"
 
 
 def _run_compaction_batch(state: EtcdState, action: RunCompaction) -> Transition[EtcdState]:
@@ -70,9 +70,10 @@ def _run_compaction_batch(state: EtcdState, action: RunCompaction) -> Transition
 
 
 def background_actions(state: EtcdState) -> Iterator[Action]:
-    """Yield the servers' background actions for a fair round. Time passes while leases exist.
+    """Yield the servers' background actions for one round of the fair scheduler.
 
-    Leases on a removed server are ignored, because that server never learns of their expiry.
+    Time passes while a lease with a TTL of at most ``lease_ttl`` exists. Leases on a removed server
+    are ignored, because that server never learns of their expiry.
     """
     ids = state.group.ids
     if has_async_background_work(state):
@@ -80,7 +81,7 @@ def background_actions(state: EtcdState) -> Iterator[Action]:
     if tracks_lease_expiry(state):
         members = newest_configuration(state.group).members()
         stores = [server.store for each, server in state.servers() if each in members]
-        ttls = {n: lease.ttl for store in stores for n, lease in store.leases.items()}
+        ttls = {lease_id: lease.ttl for store in stores for lease_id, lease in store.leases.items()}
         yield from (RunLessor(each) for each in ids for _ in ttls)
         if any(ttl <= state.config.lease_ttl for ttl in ttls.values()):
             yield PassSecond()

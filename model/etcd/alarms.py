@@ -13,7 +13,11 @@ KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
 
 
 def apply_alarm_request(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
-    """Return the active alarms after the request, and the alarms to list in the response."""
+    """Return the active alarms after the request, and the alarms to list in the response.
+
+    ``raised`` holds the active alarms as ``(member, kind)`` pairs. The action is get, activate or
+    deactivate.
+    """
     if request.action == "get":
         return raised, tuple([each for each in raised if request.kind in ("", each[1])])
     alarm = (request.member, request.kind)

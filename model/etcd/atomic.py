@@ -44,25 +44,27 @@ class AtomicEtcd:
         self, name: str, call_id: str, request: Request, server: MemberId = DEFAULT_SERVER_ID
     ) -> Transition[AtomicEtcd]:
         """Execute the request and deliver its response to the client immediately."""
-        why = request_validation_error(request)
-        store, reply = (self.store, Refused(0, why)) if why else self.store.do(request)
+        error = request_validation_error(request)
+        store, reply = (self.store, Refused(0, error)) if error else self.store.do(request)
         client = self.client(name)
         client = evolve(
             client, calls=client.calls.set(call_id, InFlightCall(call_id, name, request))
         )
         return Transition(
-            evolve(self, store=store)._with(name, deliver_reply(client, call_id, reply))
+            evolve(self, store=store)._with_client(name, deliver_reply(client, call_id, reply))
         )
 
     def give_up(self, name: str, call_id: str) -> Transition[AtomicEtcd]:
         """Discard the call's response, if there is one. Calls are never pending here."""
         client = self.client(name)
-        return Transition(self._with(name, evolve(client, answers=client.answers.discard(call_id))))
+        return Transition(
+            self._with_client(name, evolve(client, answers=client.answers.discard(call_id)))
+        )
 
     def take_answer(self, name: str, call_id: str) -> tuple[AtomicEtcd, Reply]:
         """Remove and return a response that has arrived."""
         client, reply = pop_reply(self.client(name), call_id)
-        return self._with(name, client), reply
+        return self._with_client(name, client), reply
 
     def open_watch(
         self,
@@ -75,12 +77,12 @@ class AtomicEtcd:
         """Open a watch on ``prefix`` for changes after the revision ``after``."""
         client = self.client(name)
         watches = client.watches.set(watch_id, WatchSubscription(prefix, server, after))
-        return Transition(self._with(name, evolve(client, watches=watches)))
+        return Transition(self._with_client(name, evolve(client, watches=watches)))
 
     def close_watch(self, name: str, watch_id: str) -> AtomicEtcd:
         """Close one of the client's watches."""
         client = self.client(name)
-        return self._with(name, evolve(client, watches=client.watches.discard(watch_id)))
+        return self._with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
 
     def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the watch's events for the next undelivered revision, or None if caught up."""
@@ -103,7 +105,7 @@ class AtomicEtcd:
         else:
             watch = evolve(watch, seen=response[0].revision)
         client = evolve(client, watches=client.watches.set(watch_id, watch))
-        return Transition(self._with(name, client))
+        return Transition(self._with_client(name, client))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether the client has this watch and it has not been cancelled."""
@@ -114,7 +116,7 @@ class AtomicEtcd:
         """Return this etcd with the history before ``revision`` compacted."""
         return evolve(self, store=self.store.compact(revision))
 
-    def _with(self, name: str, client: EtcdClientState) -> AtomicEtcd:
+    def _with_client(self, name: str, client: EtcdClientState) -> AtomicEtcd:
         return evolve(self, clients=self.clients.set(name, client))
 
 

@@ -97,9 +97,9 @@ class AuthStore:
                 return AUTH_NOT_ENABLED
             case Authenticate(name, password):
                 return "" if self.passwords.get(name) == password else AUTH_FAILED
-        return self._why_not_named(request)
+        return self._why_not_user_or_role(request)
 
-    def _why_not_named(self, request: AuthRequest) -> str:
+    def _why_not_user_or_role(self, request: AuthRequest) -> str:
         match request:
             case UserAdd(name):
                 return EMPTY_USER_NAME if not name else USER_EXISTS if name in self.users else ""
@@ -120,8 +120,8 @@ class AuthStore:
             case RoleRevokePermission(name):
                 if name not in self.roles:
                     return ROLE_NOT_FOUND
-                held = any(_has_same_key_range(each, request) for each in self.roles[name])
-                return "" if held else PERMISSION_NOT_GRANTED
+                is_granted = any(_has_same_key_range(each, request) for each in self.roles[name])
+                return "" if is_granted else PERMISSION_NOT_GRANTED
         return ""
 
     def after(self, request: AuthRequest) -> AuthStore:
@@ -130,10 +130,11 @@ class AuthStore:
             return evolve(self, enabled=True)
         if isinstance(request, Authenticate):
             return evolve(self, sessions=tuple(sorted({*self.sessions, request.name})))
-        changed = self._changed(request)
+        changed = self._apply_change(request)
         return self if changed is self else evolve(changed, revision=self.revision + 1)
 
-    def _changed(self, request: AuthRequest) -> AuthStore:
+    def _apply_change(self, request: AuthRequest) -> AuthStore:
+        """Apply a request that increments the auth revision; for any other, return ``self``."""
         users, roles, passwords = self.users, self.roles, self.passwords
         match request:
             case AuthDisable() if self.enabled:
@@ -162,8 +163,10 @@ class AuthStore:
             case RoleAdd(name):
                 return evolve(self, roles=roles.set(name, ()))
             case RoleDelete(name):
-                left = {user: _without_name(held, name) for user, held in users.items()}
-                return evolve(self, users=FrozenMap(left), roles=roles.discard(name))
+                updated_users = {
+                    user: _without_name(user_roles, name) for user, user_roles in users.items()
+                }
+                return evolve(self, users=FrozenMap(updated_users), roles=roles.discard(name))
             case RoleGrantPermission(name, permission):
                 return evolve(
                     self, roles=roles.set(name, _grant_permission(roles[name], permission))
@@ -209,14 +212,14 @@ def enabled_auth_store(users: Iterable[str]) -> AuthStore:
     return reduce(AuthStore.after, requests, AuthStore())
 
 
-def _grant_permission(held: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
+def _grant_permission(granted: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
     """Add a permission. Like etcd, consider only the first one with the same key for
     replacement.
     """
-    first = bisect_left(held, new.key, key=attrgetter("key"))
-    if first < len(held) and _has_same_key_range(held[first], new):
-        return (*held[:first], new, *held[first + 1 :])
-    return tuple(sorted((*held, new), key=attrgetter("key")))
+    first = bisect_left(granted, new.key, key=attrgetter("key"))
+    if first < len(granted) and _has_same_key_range(granted[first], new):
+        return (*granted[:first], new, *granted[first + 1 :])
+    return tuple(sorted((*granted, new), key=attrgetter("key")))
 
 
 def _without_name(names: tuple[str, ...], name: str) -> tuple[str, ...]:

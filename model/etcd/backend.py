@@ -63,8 +63,8 @@ def db_size(store: Store, file: DbFile) -> int:
 def schedule_compaction(file: DbFile, before: Store, after: Store) -> DbFile:
     """Schedule the deletion of the records that compacting ``before`` into ``after`` dropped."""
     kept = _stored_records(after)
-    dead = [len(each) for each in _stored_records(before) if each not in kept]
-    return evolve(file, garbage=(*file.garbage, *dead))
+    dropped_sizes = [len(each) for each in _stored_records(before) if each not in kept]
+    return evolve(file, garbage=(*file.garbage, *dropped_sizes))
 
 
 def run_compaction_batch(store: Store, file: DbFile) -> DbFile:

@@ -68,6 +68,7 @@ def _request_size(request: Request) -> int:
             return len(request.key.encode()) + len(str(value).encode())
         case Txn():
             operations = (*request.success, *request.failure)
+            # A compared value, like a request without keys below, counts as 8 bytes.
             compared = sum(len(each.key.encode()) + 8 for each in request.compares)
             return compared + sum(_request_size(operation) for operation in operations)
         case Range() | DeleteRange():

@@ -35,7 +35,10 @@ RETAINED_CALL_PREFIX = "k"
 """Id prefix of the calls whose responses the client keeps."""
 
 COMPACTION_OFFSETS = (0, 1, 2)
+"""The values of ``Compact.behind`` that the rules try."""
+
 EXPECTED_MOD_REVISIONS = (0, 2, 3, 4)
+"""The values of ``CompareAndSet.expected`` that the rules try. The first write has 2."""
 
 
 @frozen
@@ -189,9 +192,9 @@ class GiveUp(OfClient):
 
 def why_not_send_request(state: EtcdState, action: Ask) -> str | None:
     """Return why the client cannot send a request or it would be useless, or None if it can."""
-    waits = state.clients[action.client].calls
-    if len(waits) >= state.config.at_once:
-        return f"{action.client} is still waiting for a response to {', '.join(waits)}"
+    pending_calls = state.clients[action.client].calls
+    if len(pending_calls) >= state.config.at_once:
+        return f"{action.client} is still waiting for a response to {', '.join(pending_calls)}"
     if state.asked >= state.config.requests:
         return f"the run has reached its limit (requests={state.config.requests})"
     node = state.group.node(action.server)
@@ -248,9 +251,9 @@ def send_next_call(
     """
     client = state.clients[action.client]
     kept = {
-        each: reply
-        for each, reply in client.answers.items()
-        if each.startswith(RETAINED_CALL_PREFIX)
+        answered_id: reply
+        for answered_id, reply in client.answers.items()
+        if answered_id.startswith(RETAINED_CALL_PREFIX)
     }
     client = evolve(client, answers=FrozenMap(kept))
     user = action.client if "auth" in state.config.operator.subjects else ""
@@ -274,8 +277,8 @@ def send_predefined_request(state: EtcdState, action: AskFor) -> EtcdTransition:
     """Send a request from ``PREDEFINED_REQUESTS``, built for the first and last configured keys."""
     server, keys = state.server(action.server), state.config.keys
     assert server is not None
-    about = RequestParams(keys[0], keys[-1], f"v{state.asked + 1}", server.store.revision)
-    return send_next_call(state, action, PREDEFINED_REQUESTS[action.request_name](about))
+    params = RequestParams(keys[0], keys[-1], f"v{state.asked + 1}", server.store.revision)
+    return send_next_call(state, action, PREDEFINED_REQUESTS[action.request_name](params))
 
 
 def _send_all_predefined(state: EtcdState, action: AskForAll) -> Steps[EtcdState]:
@@ -292,14 +295,15 @@ def _send_all_predefined(state: EtcdState, action: AskForAll) -> Steps[EtcdState
 def retry_abandoned_write(state: EtcdState, action: Retry) -> EtcdTransition:
     """Resend the abandoned request as a new call; etcd does not deduplicate it."""
     client = state.clients[action.client]
-    first = client.gave_up
-    assert first is not None
+    abandoned = client.gave_up
+    assert abandoned is not None
     state = state.with_client(action.client, evolve(client, gave_up=None))
-    return send_next_call(state, action, first.request, first.retry_of or first.id)
+    return send_next_call(state, action, abandoned.request, abandoned.retry_of or abandoned.id)
 
 
 def oldest_pending_call(client: EtcdClientState) -> InFlightCall | None:
     """Return the client's oldest pending call, or None if there is none."""
+    # A call id is one letter followed by a sequence number.
     return min(client.calls.values(), key=lambda call: int(call.id[1:]), default=None)
 
 
@@ -349,18 +353,24 @@ def _client_request_rule(
 ) -> _EtcdRule:
     """Build a client request rule that enumerates usable client-server pairs first."""
 
-    def there(state: EtcdState) -> Iterator[Action]:
-        _, _, *others = domains(state)
+    def candidates(state: EtcdState) -> Iterator[Action]:
+        _, _, *other_domains = domains(state)
         for client, server in _usable_client_server_pairs(state):
-            for values in product(*others):
+            for values in product(*other_domains):
                 yield action(client, server, *values)
 
     return Rule(
-        action, send_action_request, domains, why_not_send_request, weight=weight, candidates=there
+        action,
+        send_action_request,
+        domains,
+        why_not_send_request,
+        weight=weight,
+        candidates=candidates,
     )
 
 
 def _candidates_if_budget_left(state: EtcdState) -> tuple[Action, ...] | None:
+    """Return no candidates once the request limit is reached, else None (no restriction)."""
     return None if state.asked < state.config.requests else ()
 
 

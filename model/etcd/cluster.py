@@ -176,7 +176,7 @@ class EtcdState:
         assert running is not None
         watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
         state = state.with_watch(running, name, watch_id, watch)
-        state = state._subscribed(name, watch_id, WatchSubscription(prefix, server, after))
+        state = state._with_subscription(name, watch_id, WatchSubscription(prefix, server, after))
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(state, watched=state.watched + 1), (opened,))
 
@@ -189,34 +189,40 @@ class EtcdState:
 
     def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the next response on a watch without receiving it, or None if there is none."""
-        found = self.watch_of(name, watch_id)
-        return found[1].stream[0] if found is not None and found[1].stream else None
+        server_and_watch = self.watch_of(name, watch_id)
+        return (
+            server_and_watch[1].stream[0]
+            if server_and_watch is not None and server_and_watch[1].stream
+            else None
+        )
 
     def receive(self, name: str, watch_id: str) -> EtcdTransition:
         """Deliver the next watch response to the client. A response must be available."""
         found = self.watch_of(name, watch_id)
         assert found is not None
         server, watch = found
-        first, rest = watch.stream[0], watch.stream[1:]
+        response, rest = watch.stream[0], watch.stream[1:]
         state = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
         subscription = self.client(name).watches[watch_id]
-        seen: ProgressSeen | Watched | WatchCancelled
-        match first:
+        observation: ProgressSeen | Watched | WatchCancelled
+        match response:
             case ProgressNotification():
-                subscription = evolve(subscription, seen=max(subscription.seen, first.revision))
-                seen = ProgressSeen(name, first.revision, watch_id)
+                subscription = evolve(subscription, seen=max(subscription.seen, response.revision))
+                observation = ProgressSeen(name, response.revision, watch_id)
             case CancelNotification():
                 state = state._without_watch(name, watch_id)
                 subscription = evolve(
                     subscription,
                     server=NO_MEMBER,
-                    seen=max(subscription.seen, first.compact_revision - 1),
+                    seen=max(subscription.seen, response.compact_revision - 1),
                 )
-                seen = WatchCancelled(name, first.compact_revision, watch_id)
+                observation = WatchCancelled(name, response.compact_revision, watch_id)
             case _:
-                subscription = evolve(subscription, seen=max(subscription.seen, first[0].revision))
-                seen = Watched(name, watch.key, first, watch_id)
-        return Transition(state._subscribed(name, watch_id, subscription), (seen,))
+                subscription = evolve(
+                    subscription, seen=max(subscription.seen, response[0].revision)
+                )
+                observation = Watched(name, watch.key, response, watch_id)
+        return Transition(state._with_subscription(name, watch_id, subscription), (observation,))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether a server still has the watch."""
@@ -244,9 +250,11 @@ class EtcdState:
         watches = server.watches.discard((name, watch_id))
         return self.with_server(server.id, evolve(server, watches=watches))
 
-    def _subscribed(self, name: str, watch_id: str, known: WatchSubscription) -> EtcdState:
+    def _with_subscription(
+        self, name: str, watch_id: str, subscription: WatchSubscription
+    ) -> EtcdState:
         client = self.client(name)
-        watches = client.watches.set(watch_id, known)
+        watches = client.watches.set(watch_id, subscription)
         return self.with_client(name, evolve(client, watches=watches))
 
 
@@ -270,21 +278,22 @@ def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
 
 
 def apply_raft_transition(state: EtcdState, moved: Transition[RaftGroup]) -> EtcdTransition:
-    """Update the state after a step of the Raft group, delivering responses to the clients."""
+    """Update the state after ``moved``, a step of the Raft group, and deliver responses."""
     before = state.group.members
     state = evolve(state, group=moved.state)
     if moved.state.members is before:
         return Transition(state, moved.observed)
-    seen: list[Observation] = [*moved.observed]
+    observed: list[Observation] = [*moved.observed]
     for member_id, member in moved.state.members.items():
         if member is not before[member_id] and member.memory is not None:
             server = member.memory.state
+            # A pending MoveLeader call and the lessor both depend on who is leader.
             if server.moving is not None or state.config.servers.counts_leases:
                 server = _sync_with_leadership(server, member.memory.node, state.config.servers)
                 state = state.with_server(member_id, server)
             if server.answers:
-                state = _deliver_server_replies(state, member_id, server, seen)
-    return Transition(state, tuple(seen))
+                state = _deliver_server_replies(state, member_id, server, observed)
+    return Transition(state, tuple(observed))
 
 
 def _sync_with_leadership(server: Server, node: Node, config: ServerConfig) -> Server:
@@ -315,10 +324,10 @@ def send_call_to_server(
     client = state.client(call.client)
     client = evolve(client, calls=client.calls.set(call.id, call))
     state = evolve(state.with_client(call.client, client), asked=state.asked + 1)
-    moved = apply_raft_transition(
+    transition = apply_raft_transition(
         state, serve_call(state.group, state.config.servers, server_id, call)
     )
-    return Transition(moved.state, (Invoked(call, server_id), *moved.observed))
+    return Transition(transition.state, (Invoked(call, server_id), *transition.observed))
 
 
 def abandon_call(state: EtcdState, name: str, call_id: str) -> EtcdTransition:

@@ -32,9 +32,11 @@ _RULES_BY_ACTION = {row.action: row for row in ETCD_RULES}
 
 
 def _run_enabled_actions(state: EtcdState, *actions: Action) -> _SubSchedule:
+    """Yield each action that is enabled when it is reached, and skip the others."""
     for action in actions:
-        row = _RULES_BY_ACTION.get(type(action))
-        if row.why_not(state, action) is None if row else is_action_enabled(state.group, action):
+        rule = _RULES_BY_ACTION.get(type(action))
+        # An action without an etcd rule belongs to the Raft group.
+        if rule.why_not(state, action) is None if rule else is_action_enabled(state.group, action):
             state = yield action
     return state
 
@@ -47,12 +49,12 @@ def _run_and_replicate_each(state: EtcdState, *actions: Action) -> _SubSchedule:
 
 def _replicate_with_stalled_apply(state: EtcdState, server: MemberId) -> _SubSchedule:
     """Replicate until quiescent, with ``server`` applying nothing."""
-    busy = raft.Apply(server)
+    stalled_apply = raft.Apply(server)
     for _ in range(MAX_QUIESCENCE_PASSES):
-        if is_quiescent(state, busy):
+        if is_quiescent(state, stalled_apply):
             break
         state = yield from _run_enabled_actions(
-            state, *(each for each in raft_background_actions(state.group) if each != busy)
+            state, *(each for each in raft_background_actions(state.group) if each != stalled_apply)
         )
     return state
 
@@ -76,7 +78,7 @@ class MissChanges(Ask):
         )
 
 
-def _why_not_partition_server(state: EtcdState, action: MissChanges) -> str | None:
+def _why_not_miss_changes(state: EtcdState, action: MissChanges) -> str | None:
     group = state.group
     if current_leader_id(group) == action.server or len(group.ids) == 1 or group.network.cut:
         return "the other members could not make progress"
@@ -97,20 +99,27 @@ def _partition_watched_server(state: EtcdState, action: MissChanges) -> Steps[Et
         state, raft.TimeOut(leader), OpenWatch(client, server, "", watch)
     )
     missed = put, AskFor(client, leader, "a lease"), Operate(leader, action.task, leader)
-    alarm, disarm = (Operate(leader, f"{do} NOSPACE for {{}}", server) for do in ("raise", "end"))
+    alarm, disarm = (
+        Operate(leader, f"{verb} NOSPACE for {{}}", server) for verb in ("raise", "end")
+    )
     state = yield from _run_and_replicate_each(state, raft.Isolate(server), *missed, alarm)
     if action.restarts:
         state = yield from _run_enabled_actions(
             state, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
         )
+        # Apply just past the end of the partitioned server's log, so that it needs a snapshot.
         last_index = state.group.members[server].disk.written.log.last_index
-        missing = last_index + 1 - node.applied if (node := state.group.node(leader)) else 0
-        state = yield from _run_enabled_actions(state, *[raft.ApplyEntry(leader)] * missing)
+        entries_to_apply = (
+            last_index + 1 - node.applied if (node := state.group.node(leader)) else 0
+        )
+        state = yield from _run_enabled_actions(
+            state, *[raft.ApplyEntry(leader)] * entries_to_apply
+        )
     state = yield from _run_enabled_actions(state, raft.Compact(leader), raft.TimeOut(leader))
     state = yield from _replicate_with_stalled_apply(state, leader)
     network = state.group.network
-    lost = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
-    state = yield from _run_enabled_actions(state, *lost, raft.Heal(), raft.Tick(leader))
+    drops = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
+    state = yield from _run_enabled_actions(state, *drops, raft.Heal(), raft.Tick(leader))
     state = yield from _replicate_with_stalled_apply(state, leader)
     state = yield from _run_and_replicate_each(state, OpenSnapshot(server), disarm, put)
     yield from _run_enabled_actions(
@@ -133,22 +142,28 @@ class AskAfterTask(Ask):
 
 
 def _why_not_send_after_task(state: EtcdState, action: AskAfterTask) -> str | None:
-    is_enough = state.config.requests - state.asked >= len(PREDEFINED_REQUESTS)
+    has_enough_requests = state.config.requests - state.asked >= len(PREDEFINED_REQUESTS)
     return (
         why_not_send_request(state, action)
-        if is_enough
+        if has_enough_requests
         else "too few requests are left in this run"
     )
 
 
 def _send_requests_after_task(state: EtcdState, action: AskAfterTask) -> Steps[EtcdState]:
-    who = action.client, action.server
+    client_and_server = action.client, action.server
     yield from _run_and_replicate_each(
         state,
-        *(AskFor(*who, request_name) for request_name in ("a lease", "a put with the lease")),
-        Put(*who, state.config.keys[-1]),
+        *(
+            AskFor(*client_and_server, request_name)
+            for request_name in ("a lease", "a put with the lease")
+        ),
+        Put(*client_and_server, state.config.keys[-1]),
         Operate(action.server, action.task, action.server),
-        *(AskFor(*who, request_name) for request_name in reversed(tuple(PREDEFINED_REQUESTS))),
+        *(
+            AskFor(*client_and_server, request_name)
+            for request_name in reversed(tuple(PREDEFINED_REQUESTS))
+        ),
     )
 
 
@@ -179,7 +194,7 @@ COMPOUND_ACTIONS: tuple[Schedule[EtcdState], ...] = (
         MissChanges,
         _partition_watched_server,
         lambda state: (*_task_domains(state), (False, True)),
-        _why_not_partition_server,
+        _why_not_miss_changes,
         weight=48,
         allowed=lambda state: state.group.config.stories and state.group.config.snapshots > 0,
     ),

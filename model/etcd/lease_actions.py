@@ -91,8 +91,10 @@ class UseLease(Ask):
 def _why_not_pass_second(state: EtcdState, action: PassSecond) -> str | None:
     if not any(server.store.leases for _, server in state.servers()):
         return "no lease exists"
-    busy = any(_why_not_run_lessor(state, RunLessor(each)) is None for each in state.group.ids)
-    return "a lease expiry or checkpoint is due first" if busy else None
+    lessor_has_work = any(
+        _why_not_run_lessor(state, RunLessor(each)) is None for each in state.group.ids
+    )
+    return "a lease expiry or checkpoint is due first" if lessor_has_work else None
 
 
 def _pass_second(state: EtcdState, action: PassSecond) -> EtcdTransition:
@@ -123,10 +125,15 @@ def _run_lessor(state: EtcdState, action: RunLessor) -> EtcdTransition:
     assert server.lessor is not None
     request = next_lessor_request(server.lessor, state.config.servers.checkpoint_interval)
     assert request is not None
-    left = server.lessor[request.id].left
-    server = evolve(server, lessor=server.lessor.set(request.id, LeaseTimer(left, left)))
+    seconds_left = server.lessor[request.id].left
+    # Record the proposed value, so that the same request is not proposed again.
+    server = evolve(
+        server, lessor=server.lessor.set(request.id, LeaseTimer(seconds_left, seconds_left))
+    )
     call = InFlightCall(
-        f"{'checkpoint' if left else 'expiry'} of lease {request.id}", INTERNAL_CLIENT_NAME, request
+        f"{'checkpoint' if seconds_left else 'expiry'} of lease {request.id}",
+        INTERNAL_CLIENT_NAME,
+        request,
     )
     return apply_raft_transition(
         state, propose_call(with_server_state(state.group, server), server.id, call)

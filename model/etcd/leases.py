@@ -66,8 +66,8 @@ def reattach_all_keys(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
 def move_key_to_lease(leases: Leases, key: str, old: LeaseId, new: LeaseId) -> Leases:
     """Move ``key`` from the lease ``old`` to the lease ``new``; 0 means no lease."""
     if old in leases:
-        left = tuple([each for each in leases[old].keys if each != key])
-        leases = leases.set(old, evolve(leases[old], keys=left))
+        remaining_keys = tuple([each for each in leases[old].keys if each != key])
+        leases = leases.set(old, evolve(leases[old], keys=remaining_keys))
     if new in leases:
         leases = leases.set(new, evolve(leases[new], keys=tuple(sorted((*leases[new].keys, key)))))
     return leases
@@ -89,20 +89,20 @@ def apply_lease_request(
                 return leases, (), Refused(revision, LEASE_TTL_TOO_LARGE)
             if lease in leases:
                 return leases, (), Refused(revision, LEASE_EXISTS)
-            granted = max(ttl, MIN_LEASE_TTL)
-            reply = LeaseGrantReply(revision, lease, granted)
-            return leases.set(lease, Lease(granted)), (), reply
+            granted_ttl = max(ttl, MIN_LEASE_TTL)
+            reply = LeaseGrantReply(revision, lease, granted_ttl)
+            return leases.set(lease, Lease(granted_ttl)), (), reply
         case LeaseRevoke(lease):
             if lease not in leases:
                 return leases, (), Refused(revision, LEASE_NOT_FOUND)
-            gone = tuple([keys[key] for key in leases[lease].keys])
-            return leases.discard(lease), gone, LeaseRevokeReply(revision + bool(gone))
+            deleted = tuple([keys[key] for key in leases[lease].keys])
+            return leases.discard(lease), deleted, LeaseRevokeReply(revision + bool(deleted))
         case LeaseTimeToLive(lease, with_keys):
             if lease not in leases:
                 return leases, (), LeaseTimeToLiveReply(revision, lease, -1)
             ttl = leases[lease].ttl
-            held = leases[lease].keys if with_keys else ()
-            return leases, (), LeaseTimeToLiveReply(revision, lease, ttl, ttl, held)
+            attached_keys = leases[lease].keys if with_keys else ()
+            return leases, (), LeaseTimeToLiveReply(revision, lease, ttl, ttl, attached_keys)
         case LeaseLeases():
             return leases, (), LeaseLeasesReply(revision, tuple(leases))
         case LeaseKeepAlive(lease):

@@ -50,14 +50,17 @@ def sync_lessor(lessor: Lessor | None, node: Node, leases: Leases) -> Lessor | N
     if lessor is None:
         return FrozenMap(
             {
-                n: _start_lease_timer(lease, FAILOVER_EXTENSION_SECONDS)
-                for n, lease in leases.items()
+                lease_id: _start_lease_timer(lease, FAILOVER_EXTENSION_SECONDS)
+                for lease_id, lease in leases.items()
             }
         )
     if tuple(lessor) == tuple(leases):
         return lessor
     return FrozenMap(
-        {n: lessor.get(n) or _start_lease_timer(lease, 0) for n, lease in leases.items()}
+        {
+            lease_id: lessor.get(lease_id) or _start_lease_timer(lease, 0)
+            for lease_id, lease in leases.items()
+        }
     )
 
 
@@ -68,7 +71,9 @@ def _start_lease_timer(lease: Lease, extension: int) -> LeaseTimer:
 
 def tick_lease_timers(lessor: Lessor) -> Lessor:
     """Return the lessor with one second taken off every lease."""
-    return FrozenMap({n: evolve(each, left=max(each.left - 1, 0)) for n, each in lessor.items()})
+    return FrozenMap(
+        {lease_id: evolve(timer, left=max(timer.left - 1, 0)) for lease_id, timer in lessor.items()}
+    )
 
 
 def next_lessor_request(

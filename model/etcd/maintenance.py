@@ -66,11 +66,11 @@ def handle_maintenance_request(
 ) -> GroupTransition:
     """Handle a request that the server executes locally, or a membership change."""
     request, store = call.request, server.store
-    why = permission_error(store, call.user, request)
+    error = permission_error(store, call.user, request)
     reply: Reply
     match request:
-        case _ if why:
-            reply = Refused(0, why)
+        case _ if error:
+            reply = Refused(0, error)
         case HashKV(revision):
             reply = hash_kv(store, revision)
         case Status():
@@ -94,9 +94,11 @@ def handle_maintenance_request(
 
 def _status_reply(server: Server, node: Node) -> StatusReply:
     store = server.store
-    of_raft = (node.term, node.commit, server.applied)
+    raft_status = (node.term, node.commit, server.applied)
     sizes = (db_size(store, server.file), size_in_use(store, server.file))
-    return StatusReply(store.revision, node.leader, node.is_learner, store.alarms, *of_raft, *sizes)
+    return StatusReply(
+        store.revision, node.leader, node.is_learner, store.alarms, *raft_status, *sizes
+    )
 
 
 def _move_leader(
@@ -127,21 +129,21 @@ def _handle_member_change(
     if leader is None or not leader.store.membership.peers:
         return Transition(group)
     node, membership = group.running(leader.id), leader.store.membership
-    is_nowhere = isinstance(change, MemberAdd) and change.peer.id not in group.ids
-    if node.pending_conf_index > leader.applied or is_nowhere:
+    is_unknown_id = isinstance(change, MemberAdd) and change.peer.id not in group.ids
+    if node.pending_conf_index > leader.applied or is_unknown_id:
         return Transition(group)
     voters = membership.voters()
     active = tuple([voter for voter in voters if is_reachable(group, server.id, voter)])
-    why = _strict_reconfig_error(change, voters, active) or _learner_not_ready_error(change, node)
-    if why:
-        return reply_to_call(group, server, call, Refused(0, why))
+    error = _strict_reconfig_error(change, voters, active) or _learner_not_ready_error(change, node)
+    if error:
+        return reply_to_call(group, server, call, Refused(0, error))
     group = with_server_state(group, evolve(server, writes=server.writes.set(call.id, call)))
-    of_raft = (
+    conf_change = (
         None
         if membership.why_not(change)
         else ConfChange((_to_conf_change_single(change),), v1=True)
     )
-    return propose_call(group, leader.id, call, of_raft)
+    return propose_call(group, leader.id, call, conf_change)
 
 
 def _strict_reconfig_error(
@@ -154,6 +156,7 @@ def _strict_reconfig_error(
         return ""
     if len(voters) == 1:
         return NOT_ENOUGH_MEMBERS
+    # After the removal, the active voters must still be a majority.
     return UNHEALTHY_CLUSTER if len(active) - 1 <= (len(voters) - 1) // 2 else ""
 
 

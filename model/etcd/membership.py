@@ -49,7 +49,7 @@ class Membership:
             return MEMBER_NOT_FOUND
         if isinstance(change, MemberPromote) and not self.peers[change.id].is_learner:
             return NOT_A_LEARNER
-        if isinstance(change, MemberUpdate) and self._is_taken(change.peer_urls, change.id):
+        if isinstance(change, MemberUpdate) and self._is_any_url_taken(change.peer_urls, change.id):
             return PEER_URL_EXISTS
         return ""
 
@@ -58,20 +58,22 @@ class Membership:
             return MEMBER_NOT_FOUND
         if peer.id in self.peers:
             return MEMBER_EXISTS
-        if self._is_taken(peer.peer_urls, peer.id):
+        if self._is_any_url_taken(peer.peer_urls, peer.id):
             return PEER_URL_EXISTS
         learners = len(self.peers) - len(self.voters())
         return TOO_MANY_LEARNERS if peer.is_learner and learners >= MAX_LEARNERS else ""
 
-    def _is_taken(self, urls: tuple[str, ...], but_by: MemberId) -> bool:
-        others = (peer for peer in self.peers.values() if peer.id != but_by)
+    def _is_any_url_taken(self, urls: tuple[str, ...], except_id: MemberId) -> bool:
+        others = (peer for peer in self.peers.values() if peer.id != except_id)
         return any(url in peer.peer_urls for peer in others for url in urls)
 
     def after(self, change: MemberChange) -> Membership:
         """Return the membership after an accepted change."""
         match change:
-            case MemberRemove(gone):
-                return Membership(self.peers.discard(gone), tuple(sorted((*self.removed, gone))))
+            case MemberRemove(removed_id):
+                return Membership(
+                    self.peers.discard(removed_id), tuple(sorted((*self.removed, removed_id)))
+                )
             case MemberAdd(new):
                 peer = evolve(new, peer_urls=tuple(sorted(new.peer_urls)))
             case MemberPromote():

@@ -2,8 +2,10 @@
 
 This is the *atomic store*: the specification against which the replicated servers are checked, and
 the storage of the ``kube`` model. A store is immutable. Each write transaction gets one main
-revision; reads and transactions that write nothing get none. Each decision in which etcd has had a
-bug is a small function of its own.
+revision; reads and transactions that write nothing get none.
+
+Each decision in which etcd has had a bug is a small function of its own, so that a variant of the
+model can replace it. Some parameters are used only by those replacements.
 """
 
 from __future__ import annotations
@@ -134,28 +136,28 @@ class Store:
     def do(self, request: Request) -> tuple[Store, Reply]:
         """Execute a request and return the new store and the response."""
         if not isinstance(request, Operation):
-            return self._do_other(request)
-        why = self.why_not(request)
-        if why:
-            return self, Refused(self.revision, why)
+            return self._do_non_operation(request)
+        error = self.why_not(request)
+        if error:
+            return self, Refused(self.revision, error)
         writer = _WriteTxn(self)
         reply = writer.do(request)
         if isinstance(reply, TxnReply):
             reply = TxnReply(writer.now, reply.succeeded, reply.replies)
         return writer.store(), reply
 
-    def _do_other(self, request: Request) -> tuple[Store, Reply]:
+    def _do_non_operation(self, request: Request) -> tuple[Store, Reply]:
         if isinstance(request, Compact):
-            why = self._why_not_compact(request.revision)
-            if why:
-                return self, Refused(self.revision, why)
+            error = self._why_not_compact(request.revision)
+            if error:
+                return self, Refused(self.revision, error)
             return self.compact(request.revision), CompactReply(self.revision)
         if isinstance(request, LeaseRequest):
             return self._do_lease(request)
         if isinstance(request, AuthRequest):
-            why = self.auth.why_not(request)
-            if why:
-                return self, Refused(self.revision, why)
+            error = self.auth.why_not(request)
+            if error:
+                return self, Refused(self.revision, error)
             after = self.auth.after(request)
             changed = self if after == self.auth else evolve(self, auth=after)
             return changed, self.auth.reply(request, self.revision)
@@ -165,18 +167,18 @@ class Store:
         assert isinstance(request, MemberChange), (
             "this request is handled by the server, not by the store"
         )
-        why = self.membership.why_not(request)
-        if why:
-            return self, Refused(self.revision, why)
+        error = self.membership.why_not(request)
+        if error:
+            return self, Refused(self.revision, error)
         members = self.membership.after(request)
         return evolve(self, membership=members), MembersReply(tuple(members.peers.values()))
 
     def _do_lease(self, request: LeaseRequest) -> tuple[Store, Reply]:
-        leases, gone, reply = apply_lease_request(request, self.revision, self.leases, self.keys)
+        leases, deleted, reply = apply_lease_request(request, self.revision, self.leases, self.keys)
         if leases is self.leases:
             return self, reply
         writer = _WriteTxn(self)
-        for kv in gone:
+        for kv in deleted:
             writer.delete(kv, writer.revision)
         return evolve(writer.store(), leases=leases), reply
 
@@ -189,22 +191,26 @@ class Store:
         if not isinstance(request, Txn):
             if isinstance(request, Range) and request.revision < 0:
                 return ""  # a negative revision counts as unset, except in a transaction
-            return select_txn_error(tuple(self._refusals(request)), alone=True)
-        refusals = [each for done in self._chosen(request) for each in self._refusals(done)]
+            return select_txn_error(tuple(self._operation_errors(request)), alone=True)
+        refusals = [
+            each
+            for operation in self._chosen_operations(request)
+            for each in self._operation_errors(operation)
+        ]
         return select_txn_error(tuple(refusals), alone=False)
 
-    def _chosen(self, txn: Txn) -> Iterator[Operation]:
+    def _chosen_operations(self, txn: Txn) -> Iterator[Operation]:
         """Yield the operations that a transaction will execute, including nested ones, in order."""
         for operation in txn.success if self.succeeds(txn) else txn.failure:
             if isinstance(operation, Txn):
-                yield from self._chosen(operation)
+                yield from self._chosen_operations(operation)
             else:
                 yield operation
 
-    def _refusals(self, request: Operation) -> Iterator[str]:
+    def _operation_errors(self, request: Operation) -> Iterator[str]:
         if isinstance(request, Put):
-            keeps = request.ignore_value or request.ignore_lease
-            if keeps and request.key not in self.keys:
+            needs_existing_key = request.ignore_value or request.ignore_lease
+            if needs_existing_key and request.key not in self.keys:
                 yield KEY_NOT_FOUND
             if request.lease and request.lease not in self.leases:
                 yield LEASE_NOT_FOUND
@@ -216,10 +222,10 @@ class Store:
 
     def find(self, request: Range) -> tuple[KeyValue, ...]:
         """Return the keys in the range as of the requested revision, in ascending order."""
-        now = keys_in_range(self.keys, request.key, request.range_end)
+        current = keys_in_range(self.keys, request.key, request.range_end)
         if not 0 < request.revision < self.revision:
-            return tuple(now)
-        return keys_before_events(now, self.events_after(request.revision), request)
+            return tuple(current)
+        return keys_before_events(current, self.events_after(request.revision), request)
 
     def succeeds(self, txn: Txn) -> bool:
         """Return whether all compares of a transaction currently hold."""
@@ -247,25 +253,31 @@ class Store:
     def compact(self, revision: int) -> Store:
         """Return the store without the history before ``revision``."""
         history = self.history
-        older = bisect_left(history, revision, key=_revision)
-        newer = bisect_right(history, revision, key=_revision)
-        at_revision = history[older:newer]
+        start = bisect_left(history, revision, key=_revision)
+        end = bisect_right(history, revision, key=_revision)
+        at_revision = history[start:end]
         kept = tuple(event for event in at_revision if survives_compaction(event, revision))
         if kept == at_revision:
-            left = history.drop(older)
+            new_history = history.drop(start)
         else:
-            left = FrozenList((*kept, *history[newer:]))
-        subs = self.sub_revisions
-        for sub, event in with_sub_revisions(history[:older]):
+            new_history = FrozenList((*kept, *history[end:]))
+        sub_revisions = self.sub_revisions
+        for sub, event in with_sub_revisions(history[:start]):
             is_recorded = sub and event.kind == "put"
-            subs = subs.set(event.key, sub) if is_recorded else subs.discard(event.key)
-        return evolve(self, history=left, compact_revision=revision, sub_revisions=subs)
+            sub_revisions = (
+                sub_revisions.set(event.key, sub)
+                if is_recorded
+                else sub_revisions.discard(event.key)
+            )
+        return evolve(
+            self, history=new_history, compact_revision=revision, sub_revisions=sub_revisions
+        )
 
 
 def with_sub_revisions(events: Iterable[Event]) -> Iterator[tuple[int, Event]]:
     """Yield each event with its sub revision: its position in its transaction, from 0."""
-    for _, together in groupby(events, _revision):
-        yield from enumerate(together)
+    for _, txn_events in groupby(events, _revision):
+        yield from enumerate(txn_events)
 
 
 def select_txn_error(refusals: tuple[str, ...], alone: bool) -> str:
@@ -288,7 +300,13 @@ def _compare_holds(compare: Compare, actual: Any) -> bool:
 
 
 class _WriteTxn:
-    """Mutable state of a write transaction in progress."""
+    """Mutable state of a write transaction in progress.
+
+    - ``before``: the store when the transaction began.
+    - ``revision``: the main revision that its writes get.
+    - ``keys``: the keys, including its writes so far.
+    - ``events``: its changes so far, in order.
+    """
 
     def __init__(self, before: Store) -> None:
         self.before = before
@@ -311,9 +329,9 @@ class _WriteTxn:
             case DeleteRange():
                 gone = tuple(keys_in_range(self.keys, request.key, request.range_end))
                 for position, kv in enumerate(gone):
-                    of_range = main_revision_of_delete(self.revision, position)
-                    of_key = main_revision_of_write(self.revision, len(self.events))
-                    self.delete(kv, of_range if request.range_end else of_key)
+                    range_revision = main_revision_of_delete(self.revision, position)
+                    key_revision = main_revision_of_write(self.revision, len(self.events))
+                    self.delete(kv, range_revision if request.range_end else key_revision)
                 return DeleteRangeReply(self.now, len(gone), gone if request.prev_kv else ())
             case Txn():
                 return self._txn(request)

@@ -149,8 +149,8 @@ class Watched(Observation):
     watch: str = "w1"
 
     def sentence(self) -> str:
-        words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in self.events)
-        return f"{self.client} sees {words}"
+        text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in self.events)
+        return f"{self.client} sees {text}"
 
 
 @frozen
@@ -185,14 +185,14 @@ def describe_reply(reply: Reply) -> str:
             outcome = "compare failed"
         case _:
             outcome = "OK"
-    words = f"{outcome} at revision {reply.revision}" if reply.revision else outcome
-    found = ", ".join(_describe_range_reply(each) for each in range_replies_in(reply))
-    return f"{words}: {found}" if found else words
+    text = f"{outcome} at revision {reply.revision}" if reply.revision else outcome
+    ranges = ", ".join(_describe_range_reply(each) for each in range_replies_in(reply))
+    return f"{text}: {ranges}" if ranges else text
 
 
-def _describe_range_reply(found: RangeReply) -> str:
+def _describe_range_reply(reply: RangeReply) -> str:
     return (
-        " ".join(f"{kv.key}={_display_value(kv)}@{kv.mod_revision}" for kv in found.kvs)
+        " ".join(f"{kv.key}={_display_value(kv)}@{kv.mod_revision}" for kv in reply.kvs)
         or "no keys"
     )
 

@@ -180,13 +180,14 @@ def _why_not_run_task(state: EtcdState, action: Operate) -> str | None:
     if action.task not in enabled_operator_tasks(state):
         return "the task is unknown or not enabled in this configuration"
     voters = newest_configuration(state.group).voters
+    # Anomaly W3 (docs/reference/bugs.md) is a known limit of Raft groups of two.
     if action.task == "remove {}" and action.target in voters and len(voters) == 2:
         return (
             "removing one of two voters can leave the other without a leader permanently "
             "(anomaly W3)"
         )
-    is_about = "{}" in action.task or action.target == action.server
-    return None if is_about else "the task does not take a target member"
+    is_valid_target = "{}" in action.task or action.target == action.server
+    return None if is_valid_target else "the task does not take a target member"
 
 
 def _run_operator_task(state: EtcdState, action: Operate) -> Transition[EtcdState]:
@@ -197,11 +198,12 @@ def _run_operator_task(state: EtcdState, action: Operate) -> Transition[EtcdStat
     call = InFlightCall(
         f"o{group.used[OPERATOR_CLIENT_NAME]}", OPERATOR_CLIENT_NAME, request, user=ROOT_ROLE
     )
-    moved = send_call_to_server(evolve(state, group=group), call, action.server)
-    clients = moved.state.clients
-    left = (GaveUp(call),) if clients[OPERATOR_CLIENT_NAME].calls else ()
-    after = evolve(moved.state, clients=clients.discard(OPERATOR_CLIENT_NAME), asked=state.asked)
-    return Transition(after, (*moved.observed, *left))
+    sent = send_call_to_server(evolve(state, group=group), call, action.server)
+    clients = sent.state.clients
+    gave_up = (GaveUp(call),) if clients[OPERATOR_CLIENT_NAME].calls else ()
+    # The operator keeps no client state, and its calls do not count as client requests.
+    after = evolve(sent.state, clients=clients.discard(OPERATOR_CLIENT_NAME), asked=state.asked)
+    return Transition(after, (*sent.observed, *gave_up))
 
 
 OPERATOR_TASK_RULE: Rule[EtcdState] = Rule(

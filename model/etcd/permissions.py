@@ -58,8 +58,8 @@ def permission_error(store: Store, user: str, request: Request) -> str:
 
 def needs_no_auth(request: Request) -> bool:
     """Return whether the request is served without checking a token."""
-    of_leases = LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
-    return isinstance(request, Authenticate | Status | MemberList | MoveLeader | of_leases)
+    lease_requests = LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
+    return isinstance(request, Authenticate | Status | MemberList | MoveLeader | lease_requests)
 
 
 def _is_user_permitted(store: Store, user: str, roles: tuple[str, ...], request: Request) -> bool:
@@ -115,4 +115,5 @@ def _permissions_cover_range(
 
 
 def _key_interval(key: str, range_end: str) -> tuple[str, str]:
+    """Return a key range as a half-open interval ``[start, end)``."""
     return key, _MAX_KEY if range_end == FROM_KEY_RANGE_END else range_end or f"{key}\0"

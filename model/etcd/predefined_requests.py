@@ -58,19 +58,21 @@ def _if_then_else_txn(compare: Compare, then: Operation, otherwise: Operation) -
     return Txn((compare,), (then,), (otherwise,))
 
 
-def _read_own_writes_txn(about: RequestParams) -> Txn:
+def _read_own_writes_txn(params: RequestParams) -> Txn:
     """Build a transaction whose operations read the writes of earlier ones."""
-    written = (Put(about.one, about.value, prev_kv=True), Range(about.one), _all_keys_range())
-    if about.one == about.other:
+    written = (Put(params.one, params.value, prev_kv=True), Range(params.one), _all_keys_range())
+    if params.one == params.other:
         return Txn(success=written)
-    deleted = DeleteRange(about.other, prev_kv=True)
+    deleted = DeleteRange(params.other, prev_kv=True)
     return Txn(success=(*written, deleted, deleted, _all_keys_range(count_only=True)))
 
 
-def _nested_txn(about: RequestParams) -> Txn:
+def _nested_txn(params: RequestParams) -> Txn:
     """Build a nested transaction whose inner compare must see the state before the outer write."""
-    inner = Txn((Compare(about.one, "version", 0, ">"),), (Range(about.one),), (_all_keys_range(),))
-    return Txn(success=(Put(about.one, about.value), inner))
+    inner = Txn(
+        (Compare(params.one, "version", 0, ">"),), (Range(params.one),), (_all_keys_range(),)
+    )
+    return Txn(success=(Put(params.one, params.value), inner))
 
 
 PREDEFINED_REQUESTS: Mapping[str, Callable[[RequestParams], Request]] = {

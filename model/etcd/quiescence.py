@@ -50,14 +50,17 @@ def is_quiescent(state: EtcdState, but: Action | None = None) -> bool:
 
 
 def replicate_until_quiescent(state: EtcdState, but: Action | None = None) -> Steps[EtcdState]:
-    """Deliver, sync and apply until quiescent or ``MAX_QUIESCENCE_PASSES``, skipping ``but``."""
+    """Deliver, sync and apply until quiescent, skipping the action ``but``.
+
+    Stop after ``MAX_QUIESCENCE_PASSES`` passes in any case.
+    """
     for _ in range(MAX_QUIESCENCE_PASSES):
-        moved = False
+        progressed = False
         for action in tuple(raft_background_actions(state.group)):
             if is_action_enabled(state.group, action) and action != but:
                 state = yield action
-                moved = True
-        if not moved:
+                progressed = True
+        if not progressed:
             return
 
 

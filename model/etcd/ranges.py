@@ -33,8 +33,8 @@ def keys_in_range(keys: FrozenMap[str, KeyValue], key: str, range_end: str) -> I
             yield found
         return
     to_the_end = range_end == FROM_KEY_RANGE_END
-    inside = keys.items_from(key) if to_the_end else keys.items_between(key, range_end)
-    for _, kv in inside:
+    items = keys.items_from(key) if to_the_end else keys.items_between(key, range_end)
+    for _, kv in items:
         yield kv
 
 
@@ -48,7 +48,10 @@ def is_key_in_range(name: str, key: str, range_end: str) -> bool:
 def keys_before_events(
     now: Iterator[KeyValue], since: Sequence[HistoryEvent], request: Range
 ) -> tuple[KeyValue, ...]:
-    """Return the keys of a range as they were before the ordered events ``since``."""
+    """Return a range's keys as they were before some events, by undoing those events.
+
+    ``now`` holds the current keys of the range, and ``since`` the events, oldest first.
+    """
     versions = {kv.key: kv for kv in now}
     for event in reversed(since):
         if not is_key_in_range(event.key, request.key, request.range_end):
@@ -66,15 +69,15 @@ def build_range_reply(
     """Build the response to a range that matched ``found`` at the store's ``revision``."""
     if request.count_only:
         return RangeReply(revision, (), len(found))
-    wanted = sort_range_results(
+    matching = sort_range_results(
         request, [kv for kv in found if passes_revision_filters(request, kv)]
     )
     limit = request.limit
-    is_cut = 0 < limit < len(wanted)
-    kvs = wanted[:limit] if is_cut else wanted
+    is_truncated = 0 < limit < len(matching)
+    kvs = matching[:limit] if is_truncated else matching
     if request.keys_only:
         kvs = [evolve(kv, value="") for kv in kvs]
-    return RangeReply(revision, tuple(kvs), len(found) - len(kvs), is_cut)
+    return RangeReply(revision, tuple(kvs), len(found) - len(kvs), is_truncated)
 
 
 def passes_revision_filters(request: Range, kv: KeyValue) -> bool:

@@ -25,6 +25,8 @@ def _encode_varint(number: int) -> bytes:
 
 def encode_protobuf(*fields: int | bytes) -> bytes:
     """Encode a protobuf message with the given fields, numbered from 1."""
+    # A tag is ``number << 3 | wire type``: 0 for a varint, 2 for bytes. Zero and empty fields are
+    # omitted.
     return b"".join(
         bytes([number << 3]) + _encode_varint(each)
         if isinstance(each, int)
@@ -51,20 +53,20 @@ def backend_records(store: Store, upto: Revision, alive_at: Revision) -> list[by
     The result has every change after the last compaction up to ``upto``, and those older versions
     that are current at the revision ``alive_at``.
     """
-    found, compacted, subs = [], store.compact_revision, dict(store.sub_revisions)
+    records, compacted, sub_revisions = [], store.compact_revision, dict(store.sub_revisions)
     for sub, event in with_sub_revisions(store.history):
         if event.revision <= compacted:
-            subs[event.key] = sub
+            sub_revisions[event.key] = sub
         elif event.revision <= upto:
             tombstone = b"t" + encode_protobuf(event.key.encode())
             content = encode_key_value(event.current) if event.kind == "put" else tombstone
-            found.append(_revision_to_bytes(event.revision, sub) + content)
+            records.append(_revision_to_bytes(event.revision, sub) + content)
     older = (kv for kv in _keys_at_revision(store, alive_at) if kv.mod_revision <= compacted)
-    found += [
-        _revision_to_bytes(kv.mod_revision, subs.get(kv.key, 0)) + encode_key_value(kv)
+    records += [
+        _revision_to_bytes(kv.mod_revision, sub_revisions.get(kv.key, 0)) + encode_key_value(kv)
         for kv in older
     ]
-    return sorted(found)
+    return sorted(records)
 
 
 def _keys_at_revision(store: Store, revision: Revision) -> tuple[KeyValue, ...]:

@@ -105,12 +105,12 @@ class Range:
 
     def sentence(self) -> str:
         """Describe the request: ``get a``, ``range all keys at revision 5, limit 2``."""
-        words = f"range {describe_key_range(self)}" if self.range_end else f"get {self.key}"
+        text = f"range {describe_key_range(self)}" if self.range_end else f"get {self.key}"
         if self.serializable:
-            words = f"serializable {words}"
+            text = f"serializable {text}"
         if self.revision:
-            words += f" at revision {self.revision}"
-        return words + "".join(f", {each}" for each in self._options())
+            text += f" at revision {self.revision}"
+        return text + "".join(f", {each}" for each in self._options())
 
     def _options(self) -> Iterator[str]:
         if self.order or self.sorted_by != "key":
@@ -151,10 +151,10 @@ class Put:
     def sentence(self) -> str:
         """Describe the request: ``put a=v1``, ``put a=v1 with lease 7``."""
         value = self.value
-        words = value if isinstance(value, str | int) else stored_name(type(value))
-        if isinstance(words, str) and len(words) > 1000:
-            words = f"({len(words):,} characters)"
-        description = f"put {self.key}={'(current value)' if self.ignore_value else words}"
+        value_text = value if isinstance(value, str | int) else stored_name(type(value))
+        if isinstance(value_text, str) and len(value_text) > 1000:
+            value_text = f"({len(value_text):,} characters)"
+        description = f"put {self.key}={'(current value)' if self.ignore_value else value_text}"
         if self.ignore_lease:
             description += " with its current lease"
         return f"{description} with lease {self.lease}" if self.lease else description
@@ -218,12 +218,12 @@ class Txn:
 
     def sentence(self) -> str:
         """Describe the request, for example ``if mod_revision of a = 2: put a=v3, else get a``."""
-        words = ", ".join(operation.sentence() for operation in self.success)
+        text = ", ".join(operation.sentence() for operation in self.success)
         if self.compares:
-            words = f"if {', '.join(each.sentence() for each in self.compares)}: {words}"
+            text = f"if {', '.join(each.sentence() for each in self.compares)}: {text}"
         if self.failure:
-            words += f", else {', '.join(operation.sentence() for operation in self.failure)}"
-        return words
+            text += f", else {', '.join(operation.sentence() for operation in self.failure)}"
+        return text
 
 
 @frozen(cache_hash=True)

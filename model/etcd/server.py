@@ -92,16 +92,16 @@ class EtcdRaftApplication:
 
     def apply(self, server: Server, entries: tuple[Entry, ...]) -> ApplicationResult:
         """Apply the entries not yet applied, and respond to the calls that waited for them."""
-        seen: list[Executed] = []
+        executed: list[Executed] = []
         if server.received:
             server = apply_received_snapshots(server)
         before = server.store
         for entry in entries:
             if should_apply(entry.index, server.applied):
-                server = _apply_entry(server, entry, seen)
+                server = _apply_entry(server, entry, executed)
         if self.works_behind and server.store.compact_revision != before.compact_revision:
             server = evolve(server, file=schedule_compaction(server.file, before, server.store))
-        return serve_confirmed_reads(server), tuple(seen)
+        return serve_confirmed_reads(server), tuple(executed)
 
     def confirm(self, server: Server, reads: tuple[ReadState, ...]) -> ApplicationResult:
         """Record confirmed reads, and serve those whose read index is applied."""
@@ -141,7 +141,7 @@ def apply_received_snapshots(server: Server) -> Server:
             continue
         store = store_after_snapshot(server.store, snapshot.data.store)
         watches = server.watches.update(
-            {n: watch_after_snapshot(w, store) for n, w in server.watches.items()}
+            {key: watch_after_snapshot(watch, store) for key, watch in server.watches.items()}
         )
         applied = snapshot.data.consistent_index
         server = evolve(server, store=store, applied=applied, watches=watches, file=DbFile())
@@ -156,11 +156,14 @@ def store_after_snapshot(own: Store, received: Store) -> Store:
 
 
 def watch_after_snapshot(watch: Watch, store: Store) -> Watch:
-    """Return a watch after a snapshot: it continues from its position (etcd issue 15271)."""
+    """Return a watch after a snapshot: it continues from its position (etcd issue 15271).
+
+    This is a function so that the defect for that issue can replace it.
+    """
     return watch
 
 
-def _apply_entry(server: Server, entry: Entry, seen: list[Executed]) -> Server:
+def _apply_entry(server: Server, entry: Entry, executed: list[Executed]) -> Server:
     """Apply one entry to the server."""
     call = entry.data
     if not isinstance(
@@ -170,7 +173,7 @@ def _apply_entry(server: Server, entry: Entry, seen: list[Executed]) -> Server:
     store, reply = apply_call_cached(
         server.store, call if call.id in server.writes else call_to_apply_on_peer(call)
     )
-    seen.append(Executed(server.id, entry.index, call, store, reply))
+    executed.append(Executed(server.id, entry.index, call, store, reply))
     if call.id not in server.writes:
         return evolve(server, store=store, applied=entry.index)
     return evolve(

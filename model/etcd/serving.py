@@ -59,11 +59,11 @@ def serve_call(
             f"alarm for {call.id}", INTERNAL_CLIENT_NAME, Alarm("activate", NOSPACE, member)
         )
         return propose_call(group, member, alarm)
-    why = request_validation_error(request) or _request_too_large_error(
+    error = request_validation_error(request) or _request_too_large_error(
         call, config.max_request_bytes
     )
-    if why:
-        return reply_to_call(group, server, call, Refused(0, why))
+    if error:
+        return reply_to_call(group, server, call, Refused(0, error))
     if not isinstance(request, Operation):
         if isinstance(request, LocalRequest | MemberChange):
             return handle_maintenance_request(group, server, call)
@@ -100,6 +100,7 @@ def _is_sole_voter_without_commit(node: Node) -> bool:
 def _serve_through_raft(
     group: RaftGroup, server: Server, call: InFlightCall, *, is_logged: bool
 ) -> GroupTransition:
+    """Propose the call if ``is_logged``, and otherwise request a read index for it."""
     own = server.id
     if is_logged:
         waiting = with_server_state(group, evolve(server, writes=server.writes.set(call.id, call)))
@@ -127,12 +128,13 @@ def _forward_to_primary_lessor(
         return Transition(group)
     if not isinstance(request, LeaseKeepAlive) or request.id not in leader.lessor:
         return _serve_through_raft(group, leader, call, is_logged=False)
-    countdown, ttl = leader.lessor[request.id], leader.store.leases[request.id].ttl
-    if countdown.left:
+    timer, ttl = leader.lessor[request.id], leader.store.leases[request.id].ttl
+    if timer.left:
         leader = evolve(leader, lessor=leader.lessor.set(request.id, LeaseTimer(ttl, ttl)))
         return _serve_through_raft(group, leader, call, is_logged=config.checkpoint_interval > 0)
     return (
         Transition(group)
-        if countdown.noted
+        # The lease has expired. ``noted`` is 0 once its revocation has been proposed.
+        if timer.noted
         else _serve_through_raft(group, leader, call, is_logged=True)
     )

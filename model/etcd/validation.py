@@ -26,7 +26,10 @@ _PEER_URL_RE = re.compile(r"(http|unix)s?://[^/]*:\d*")
 
 
 def request_validation_error(request: Request, operations_most: int = MAX_TXN_OPS) -> str:
-    """Return the validation error for a request, or "" if it is valid."""
+    """Return the validation error for a request, or "" if it is valid.
+
+    ``operations_most`` is the limit on a transaction's operations (``--max-txn-ops``).
+    """
     match request:
         case Txn():
             return _check_txn_request(request, operations_most) or (
@@ -39,10 +42,10 @@ def request_validation_error(request: Request, operations_most: int = MAX_TXN_OP
     return ""
 
 
-def _check_request_op(request: Operation, operations_most: int) -> str:
+def _check_request_op(request: Operation, max_ops: int) -> str:
     match request:
         case Txn():
-            return _check_txn_request(request, operations_most)
+            return _check_txn_request(request, max_ops)
         case _ if not request.key:
             return EMPTY_KEY
         case Put():
@@ -52,16 +55,16 @@ def _check_request_op(request: Operation, operations_most: int) -> str:
     return ""
 
 
-def _check_txn_request(txn: Txn, operations_most: int) -> str:
+def _check_txn_request(txn: Txn, max_ops: int) -> str:
     """Validate a transaction. Each list is limited separately; nested ones get the remainder."""
     longest = max(len(txn.compares), len(txn.success), len(txn.failure))
-    if longest > operations_most:
+    if longest > max_ops:
         return TOO_MANY_OPERATIONS
     if not all(compare.key for compare in txn.compares):
         return EMPTY_KEY
-    remaining = operations_most - longest
-    inside = (_check_request_op(each, remaining) for each in (*txn.success, *txn.failure))
-    return next(filter(None, inside), "")
+    remaining = max_ops - longest
+    errors = (_check_request_op(each, remaining) for each in (*txn.success, *txn.failure))
+    return next(filter(None, errors), "")
 
 
 def has_duplicate_key_writes(txn: Txn) -> bool:
@@ -70,6 +73,7 @@ def has_duplicate_key_writes(txn: Txn) -> bool:
 
 
 _WriteSet = tuple[frozenset[str], tuple[tuple[str, str], ...]]
+"""The keys that are put, and the ``(key, range_end)`` ranges that are deleted."""
 
 
 def _collect_write_set(operations: tuple[Operation, ...]) -> _WriteSet | None:
@@ -81,24 +85,24 @@ def _collect_write_set(operations: tuple[Operation, ...]) -> _WriteSet | None:
     if len(operations) == 1 and isinstance(operations[0], Put):
         return frozenset((operations[0].key,)), ()
     deleted = [(each.key, each.range_end) for each in operations if isinstance(each, DeleteRange)]
-    put: set[str] = set()
+    put_keys: set[str] = set()
     for nested in operations:
         if not isinstance(nested, Txn):
             continue
         then, otherwise = _collect_write_set(nested.success), _collect_write_set(nested.failure)
         if then is None or otherwise is None:
             return None
-        either = then[0] | otherwise[0]  # only one branch executes
-        if either & put or _is_any_key_deleted(either, deleted):
+        nested_puts = then[0] | otherwise[0]  # only one branch executes
+        if nested_puts & put_keys or _is_any_key_deleted(nested_puts, deleted):
             return None
-        put |= either
+        put_keys |= nested_puts
         deleted += (*then[1], *otherwise[1])
     for each in operations:
         if isinstance(each, Put):
-            if each.key in put or _is_any_key_deleted((each.key,), deleted):
+            if each.key in put_keys or _is_any_key_deleted((each.key,), deleted):
                 return None
-            put.add(each.key)
-    return frozenset(put), tuple(deleted)
+            put_keys.add(each.key)
+    return frozenset(put_keys), tuple(deleted)
 
 
 def _is_any_key_deleted(keys: Iterable[str], deleted: Iterable[tuple[str, str]]) -> bool:

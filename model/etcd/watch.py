@@ -127,6 +127,6 @@ def fill_stream(watch: Watch, store: Store, room: int) -> Watch:
             batches[-1] = (*batches[-1], event)
         else:
             batches.append((event,))
-    sent, left = tuple(batches[:room]), tuple(batches[room:])
-    position = position_after_send(sent, left, store.revision)
+    sent, unsent = tuple(batches[:room]), tuple(batches[room:])
+    position = position_after_send(sent, unsent, store.revision)
     return evolve(watch, sent=position, stream=watch.stream + sent)

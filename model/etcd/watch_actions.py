@@ -38,11 +38,11 @@ class OpenWatch(OfClient):
 
     def sentence(self) -> str:
         keys = f"for prefix {self.prefix} " if self.prefix else ""
-        begins = (
+        options = (
             f", starting {self.ahead} revision{'s' * (self.ahead != 1)} ahead" if self.ahead else ""
         )
-        begins += f", without {self.without} events" if self.without else ""
-        return f"{self.client} opens a watch {keys}on server {self.server}{begins}"
+        options += f", without {self.without} events" if self.without else ""
+        return f"{self.client} opens a watch {keys}on server {self.server}{options}"
 
 
 @frozen
@@ -117,8 +117,8 @@ def fill_watch_stream(state: EtcdState, action: FillStream) -> EtcdTransition:
     found = state.watch_of(action.client, action.watch)
     assert found is not None
     server, watch = found
-    room = state.config.stream_capacity - len(watch.stream)
-    filled = fill_stream(watch, server.store, room)
+    free_slots = state.config.stream_capacity - len(watch.stream)
+    filled = fill_stream(watch, server.store, free_slots)
     return Transition(state.with_watch(server, action.client, action.watch, filled))
 
 
@@ -142,9 +142,9 @@ def request_watch_progress(state: EtcdState, action: AskProgress) -> EtcdTransit
     found = state.watch_of(action.client, action.watch)
     assert found is not None
     server, watch = found
-    notice = notify_progress(watch, server.store.revision)
-    assert notice is not None
-    watch = evolve(watch, stream=(*watch.stream, notice))
+    notification = notify_progress(watch, server.store.revision)
+    assert notification is not None
+    watch = evolve(watch, stream=(*watch.stream, notification))
     return Transition(state.with_watch(server, action.client, action.watch, watch))
 
 

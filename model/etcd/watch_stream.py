@@ -161,69 +161,73 @@ class WatchStream:
             case WatchCancel(watch_id):
                 if watch_id not in self.watches:
                     return self, None
-                left = evolve(self, watches=self.watches.discard(watch_id))
-                return left, WatchResponse(watch_id, canceled=True, revision=store.revision)
+                new_stream = evolve(self, watches=self.watches.discard(watch_id))
+                return new_stream, WatchResponse(watch_id, canceled=True, revision=store.revision)
             case WatchProgress():
-                watches = tuple([opened.watch for opened in self.watches.values()])
+                watches = tuple([watcher.watch for watcher in self.watches.values()])
                 if not should_send_progress(watches, store.revision):
                     return self, None
                 return self, WatchResponse(INVALID_WATCH_ID, revision=store.revision)
 
     def _create(self, request: WatchCreate, store: Store) -> tuple[WatchStream, WatchResponse]:
         key, end = request.key or "\0", request.range_end
+        # A rejection is a response with both ``created`` and ``canceled`` set.
         if is_start_revision_rejected(request.start_revision):
             reason = REVISION_COMPACTED
             return self, WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, reason)
         denied = permission_error(store, self.user, watched_range(key, end))
         if denied:
-            number, reason = denied_watch_id(request.watch_id), denied_cancel_reason(denied)
-            return self, WatchResponse(number, (), True, True, store.revision, 0, reason)
-        why = EMPTY_WATCH_RANGE if end and end != FROM_KEY_RANGE_END and key >= end else ""
-        number, next_id = request.watch_id, self.next_id
-        if not number:
+            watch_id, reason = denied_watch_id(request.watch_id), denied_cancel_reason(denied)
+            return self, WatchResponse(watch_id, (), True, True, store.revision, 0, reason)
+        error = EMPTY_WATCH_RANGE if end and end != FROM_KEY_RANGE_END and key >= end else ""
+        watch_id, next_id = request.watch_id, self.next_id
+        if not watch_id:
             while next_id in self.watches:
                 next_id += 1
-            number, next_id = next_id, next_id + 1
-        elif number in self.watches:
-            why = why or DUPLICATE_WATCH_ID
-        if why:
-            refused = WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, why)
+            watch_id, next_id = next_id, next_id + 1
+        elif watch_id in self.watches:
+            error = error or DUPLICATE_WATCH_ID
+        if error:
+            refused = WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, error)
             return self, refused
         start = request.start_revision or store.revision + 1
         watch = Watch(key, start - 1, range_end=end, filters=request.filters)
-        watches = self.watches.set(number, StreamWatcher(watch, request))
-        response = WatchResponse(number, created=True, revision=store.revision)
+        watches = self.watches.set(watch_id, StreamWatcher(watch, request))
+        response = WatchResponse(watch_id, created=True, revision=store.revision)
         return WatchStream(watches, next_id, self.user), response
 
     def tell(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
         """Send all pending events. Return the new stream and the responses, ordered by watch id."""
         watches, responses = self.watches, []
-        for number, opened in self.watches.items():
-            if opened.watch.is_cancelled:
+        for watch_id, watcher in self.watches.items():
+            if watcher.watch.is_cancelled:
                 continue
-            filled = fill_stream(opened.watch, store, store.revision)
+            # There is at most one batch per revision, so this limit lets all of them through.
+            filled = fill_stream(watcher.watch, store, store.revision)
             for response in filled.stream:
-                whole = _to_watch_response(
-                    number, response, opened.asked.prev_kv, store.compact_revision
+                unsplit = _to_watch_response(
+                    watch_id, response, watcher.asked.prev_kv, store.compact_revision
                 )
-                responses += split_into_fragments(whole) if opened.asked.fragment else [whole]
+                responses += split_into_fragments(unsplit) if watcher.asked.fragment else [unsplit]
             stream = filled.stream if filled.is_cancelled else ()
-            is_idle = opened.is_idle and not filled.stream
+            is_idle = watcher.is_idle and not filled.stream
             watches = watches.set(
-                number, StreamWatcher(evolve(filled, stream=stream), opened.asked, is_idle)
+                watch_id, StreamWatcher(evolve(filled, stream=stream), watcher.asked, is_idle)
             )
         return evolve(self, watches=watches), tuple(responses)
 
     def after_interval(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
         """End a progress notification interval. Return the new stream and the notifications."""
         notifications = [
-            WatchResponse(number, revision=store.revision)
-            for number, each in self.watches.items()
-            if each.asked.progress_notify
-            and each.is_idle
-            and notify_progress(each.watch, store.revision)
+            WatchResponse(watch_id, revision=store.revision)
+            for watch_id, watcher in self.watches.items()
+            if watcher.asked.progress_notify
+            and watcher.is_idle
+            and notify_progress(watcher.watch, store.revision)
         ]
-        idle = {number: evolve(each, is_idle=True) for number, each in self.watches.items()}
+        idle = {
+            watch_id: evolve(watcher, is_idle=True) for watch_id, watcher in self.watches.items()
+        }
         return evolve(self, watches=FrozenMap(idle)), tuple(notifications)
 
 
@@ -273,18 +277,18 @@ def is_start_revision_rejected(start_revision: int) -> bool:
 
 
 def _to_watch_response(
-    number: int, response: WatchMessage, prev_kv: bool, compacted: Revision
+    watch_id: int, response: WatchMessage, prev_kv: bool, compacted: Revision
 ) -> WatchResponse:
     match response:
         case CancelNotification(compact_revision):
-            return WatchResponse(number, canceled=True, compact_revision=compact_revision)
+            return WatchResponse(watch_id, canceled=True, compact_revision=compact_revision)
         case ProgressNotification(revision):
-            return WatchResponse(number, revision=revision)
+            return WatchResponse(watch_id, revision=revision)
     previous = {event.key: event.previous for event in reversed(response) if prev_kv}
     events = tuple(
         [_to_client_event(event, previous.get(event.key), compacted) for event in response]
     )
-    return WatchResponse(number, events)
+    return WatchResponse(watch_id, events)
 
 
 def needs_prev_kv_lookup(event: Event) -> bool:
@@ -296,7 +300,7 @@ def _to_client_event(event: Event, previous: KeyValue | None, compacted: Revisio
     """Convert an event for the client. ``prev_kv`` is omitted if the prior revision is
     compacted.
     """
-    before = previous if needs_prev_kv_lookup(event) and event.revision - 1 >= compacted else None
+    prev_kv = previous if needs_prev_kv_lookup(event) and event.revision - 1 >= compacted else None
     if event.kind == "put":
-        return WatchedEvent("put", event.current, before)
-    return WatchedEvent("delete", KeyValue(event.key, "", 0, event.revision, 0), before)
+        return WatchedEvent("put", event.current, prev_kv)
+    return WatchedEvent("delete", KeyValue(event.key, "", 0, event.revision, 0), prev_kv)

@@ -95,9 +95,11 @@ def _reserve_for_static_pods(machine: Machine, pod: Pod) -> Machine:
     A static pod is admitted at startup, but starts only after the request for its mirror pod.
     """
     for static_pod in takewhile(lambda each: key_of(each) != key_of(pod), machine.static):
-        room = _placeholder_sandbox(static_pod)
-        if room.uid not in machine.pods and not insufficient_resource(machine, room.requests):
-            machine = machine.with_pod(room)
+        reservation = _placeholder_sandbox(static_pod)
+        if reservation.uid not in machine.pods and not insufficient_resource(
+            machine, reservation.requests
+        ):
+            machine = machine.with_pod(reservation)
     return machine
 
 
@@ -155,6 +157,7 @@ def _creation_sort_key(pod: Pod) -> tuple[int, str]:
 
 
 def _placeholder_sandbox(pod: Pod) -> Sandbox:
+    """Return a sandbox without containers, which only reserves the pod's requests."""
     return Sandbox(key_of(pod), pod.metadata.uid, effective_requests(allocated_spec(pod)))
 
 

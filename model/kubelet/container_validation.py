@@ -27,16 +27,22 @@ _PLACEHOLDER_RE = re.compile(
     r"\$|\{|<(?!nil>|no value>)|%(?!!)|^ko://|(?:^|/)_*[A-Z][-A-Z0-9_]*(?:[/:]|$)|__[A-Z]"
     r"|\[(?:\[|[A-Z][-A-Z_]+])"
 )
+"""Matches template placeholders in an image name, such as ``${IMAGE}`` or ``<image>``.
+
+It does not match what a failed Go template leaves behind: ``<nil>``, ``<no value>``, ``%!``.
+"""
+
 _MAX_IMAGE_PATH_LENGTH = 255
 
 
 @lru_cache(maxsize=1024)
 def is_valid_image_name(image: str) -> bool:
     """Return whether the kubelet can parse this image reference."""
-    found = _IMAGE_REFERENCE_RE.fullmatch(image)
-    if found is None:
+    match = _IMAGE_REFERENCE_RE.fullmatch(image)
+    if match is None:
         return _PLACEHOLDER_RE.search(image) is not None
-    return len(found["path"]) <= _MAX_IMAGE_PATH_LENGTH and not re.fullmatch("[a-f0-9]{64}", image)
+    # A bare image ID (64 hexadecimal digits) is not a valid name.
+    return len(match["path"]) <= _MAX_IMAGE_PATH_LENGTH and not re.fullmatch("[a-f0-9]{64}", image)
 
 
 def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun
+from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
@@ -58,15 +58,20 @@ class KubeletMemory:
     untold: FrozenMap[ObjectKey, Pod] = FrozenMap()
 
 
-def _backoff_delay(known: BackOff | None, finished_at: int) -> int:
+def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:
     """Return the backoff delay in seconds, counted from the container's exit."""
     return (
-        0 if known is None or finished_at - known.since > BACKOFF_RESET_SECONDS else known.seconds
+        0
+        if back_off is None or finished_at - back_off.since > BACKOFF_RESET_SECONDS
+        else back_off.seconds
     )
 
 
 def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int) -> int:
-    """Return the seconds of backoff left before an exited container can restart."""
+    """Return the seconds of backoff left before an exited container can restart.
+
+    ``known`` is the container's backoff state, or None before its first restart.
+    """
     return max(0, finished_at + _backoff_delay(known, finished_at) - now)
 
 
@@ -102,13 +107,13 @@ def _blocks_later_containers(run: ContainerRun) -> bool:
         return run.exit_code != 0
     if run.stage == "sidecar":
         return run.state != "running" or bool(run.starting)
-    return run.starting == IN_ITS_HOOK
+    return run.starting == IN_POST_START_HOOK
 
 
 def containers_to_start(pod: Pod, containers: tuple[ContainerRun, ...]) -> Iterator[ContainerRun]:
     """Return the containers that are due to start, ignoring backoff."""
     return (
         run
-        for place, run in enumerate(containers)
-        if should_start_container(pod, run, containers[:place])
+        for index, run in enumerate(containers)
+        if should_start_container(pod, run, containers[:index])
     )

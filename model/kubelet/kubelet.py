@@ -118,6 +118,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         yield from admit_pods_on_startup(view, memory)
     if key == HEARTBEAT_QUEUE_KEY:
         return (yield from heartbeat(view))
+    # Retry the status write of a rejected pod, without running admission again.
     if unreported := memory.untold.get(key):
         yield Remember(evolve(memory, untold=memory.untold.discard(key)))
         pod = view.get(Pod, key)

@@ -71,14 +71,16 @@ def thresholds_met(machine: Machine, now: int) -> tuple[str, ...]:
     """Return the pressure conditions whose eviction threshold is currently crossed."""
     status = machine.node.status
     pressures = []
-    for name, resource in RESOURCE_BY_CONDITION.items():
+    for condition_type, resource in RESOURCE_BY_CONDITION.items():
         capacity = (status.capacity or status.allocatable).get(resource, 0)
         threshold = (
-            MIN_AVAILABLE_MEMORY if name == MEMORY else capacity * MIN_AVAILABLE_DISK_PERCENT // 100
+            MIN_AVAILABLE_MEMORY
+            if condition_type == MEMORY
+            else capacity * MIN_AVAILABLE_DISK_PERCENT // 100
         )
         used = sum(pod_resource_usage(each, resource, now) for each in machine.pods.values())
         if capacity and used and capacity - used < threshold:
-            pressures.append(name)
+            pressures.append(condition_type)
     return tuple(pressures)
 
 

@@ -65,12 +65,12 @@ def seconds_until_probe_changes(pod: Pod, sandbox: Sandbox, now: int) -> list[in
 
 def is_in_initial_delay(pod: Pod, sandbox: Sandbox, now: int) -> bool:
     """Return whether a container is within the initial delay of its readiness or startup probe."""
-    began = {run.name: run.started_at for run in sandbox.containers}
+    start_times = {run.name: run.started_at for run in sandbox.containers}
     return any(
-        spec is not None and now < since + spec.initial_delay_seconds
+        probe is not None and now < started_at + probe.initial_delay_seconds
         for container in (*pod.spec.init_containers, *pod.spec.containers)
-        if (since := began.get(container.name)) is not None
-        for spec in (container.readiness_probe, startup_probe(container))
+        if (started_at := start_times.get(container.name)) is not None
+        for probe in (container.readiness_probe, startup_probe(container))
     )
 
 

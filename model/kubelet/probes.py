@@ -19,7 +19,11 @@ from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, th
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import IN_ITS_HOOK, UNPROBED, ContainerRun
+from wavetank.model.machines.container import (
+    AWAITING_STARTUP_PROBE,
+    IN_POST_START_HOOK,
+    ContainerRun,
+)
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
@@ -46,16 +50,16 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     """Return the probe result of a running container at time ``now``."""
     began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
     if now < began:
-        return ProbeResult(False, "", began, IN_ITS_HOOK)
+        return ProbeResult(False, "", began, IN_POST_START_HOOK)
     started_up, startup = began, startup_probe(container)
     if startup is not None:
         when, succeeded = next(
             probe_transitions(startup, container, run, began, began), (None, None)
         )
         if when is None or now < when:
-            return ProbeResult(False, "", when, UNPROBED)
+            return ProbeResult(False, "", when, AWAITING_STARTUP_PROBE)
         if not succeeded:
-            return ProbeResult(False, STARTUP, None, UNPROBED)
+            return ProbeResult(False, STARTUP, None, AWAITING_STARTUP_PROBE)
         started_up = when
     liveness_failures, readiness_changes = [], [(started_up, True)]
     if container.liveness_probe is not None:
@@ -105,16 +109,16 @@ def probe_transitions(
     ):
         return
     period = probe.period_seconds or Probe().period_seconds
-    first = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
-    next_probe = base + ceil((first - base) / period) * period
-    streak = result = None
-    answers = run.answers if probe_succeeds(probe, container, run) else ()
-    for success, until in _responsiveness_intervals(answers):
+    earliest = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
+    next_probe = base + ceil((earliest - base) / period) * period
+    streak_outcome = result = None
+    toggle_times = run.answers if probe_succeeds(probe, container, run) else ()
+    for success, until in _responsiveness_intervals(toggle_times):
         if until is not None and until <= next_probe:
             continue
-        if success != streak:
+        if success != streak_outcome:
             needed = probe.success_threshold if success else probe.failure_threshold
-            streak, threshold_at = success, next_probe + (needed - 1) * period
+            streak_outcome, threshold_at = success, next_probe + (needed - 1) * period
         if success != result and (until is None or threshold_at < until):
             result = success
             yield threshold_at, success
@@ -122,10 +126,13 @@ def probe_transitions(
             next_probe += ceil((until - next_probe) / period) * period
 
 
-def _responsiveness_intervals(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
-    """Yield (whether the container responds, end time) for each interval since its start."""
+def _responsiveness_intervals(toggle_times: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
+    """Yield (whether the container responds, end time) for each interval since its start.
+
+    The container does not respond at first, and that flips at each of ``toggle_times``.
+    """
     responds = False
-    for until in answers:
+    for until in toggle_times:
         yield responds, until
         responds = not responds
     yield responds, None
@@ -145,8 +152,9 @@ def probe_succeeds(probe: Probe, container: Container, run: ContainerRun) -> boo
 
 
 def resolve_probe_port(asks: UntypedFields, container: Container) -> int | None:
-    """Return the probe handler's port number: 0 for an unknown port name, None if it has no
-    port.
+    """Return the port number of the probe handler ``asks``, such as its ``httpGet``.
+
+    Return 0 for an unknown port name, and None if the handler has no port.
     """
     port = asks.get("port")
     if port is None:

@@ -83,8 +83,8 @@ def volume_references(pod: Pod, *, that_follow: bool = False) -> Iterator[Config
         for source in (volume, *projected):
             yield from _references_from_source(pod, ConfigMap.kind, source.get("configMap"), "name")
             secret = source.get("secret")
-            name = "secretName" if source is volume else "name"
-            yield from _references_from_source(pod, Secret.kind, secret, name)
+            name_field = "secretName" if source is volume else "name"
+            yield from _references_from_source(pod, Secret.kind, secret, name_field)
 
 
 def env_references(pod: Pod, container: Container) -> Iterator[ConfigReference]:
@@ -101,15 +101,17 @@ def env_references(pod: Pod, container: Container) -> Iterator[ConfigReference]:
 
 
 def _references_from_source(
-    pod: Pod, kind: str, source: Any, name: str
+    pod: Pod, kind: str, source: Any, name_field: str
 ) -> Iterator[ConfigReference]:
-    if not source or not source.get(name) or source[name] == ROOT_CA_CONFIG_MAP:  # assumed to exist
+    if (
+        not source or not source.get(name_field) or source[name_field] == ROOT_CA_CONFIG_MAP
+    ):  # assumed to exist
         return
     entries = (source["key"],) if source.get("key") else ()
     entries += tuple(item.get("key", "") for item in source.get("items") or ())
     yield ConfigReference(
         kind,
-        f"{pod.metadata.namespace}/{source[name]}",
+        f"{pod.metadata.namespace}/{source[name_field]}",
         entries,
         bool(source.get("optional")),
         "items" in source,
@@ -155,5 +157,5 @@ def refresh_volumes(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, Sandbox 
 
 
 def _data_keys(obj: Any, reference: ConfigReference) -> set[str]:
-    others = ("stringData", "binaryData") if reference.as_files else ("stringData",)
-    return set(obj.data).union(*(obj.rest.get(each) or () for each in others))
+    other_fields = ("stringData", "binaryData") if reference.as_files else ("stringData",)
+    return set(obj.data).union(*(obj.rest.get(each) or () for each in other_fields))

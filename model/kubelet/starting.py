@@ -45,8 +45,8 @@ from wavetank.model.kubelet.volume_manager import mount_pod_volumes
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.commands import InspectMachine, StartContainers
 from wavetank.model.machines.container import (
-    IN_ITS_HOOK,
-    UNPROBED,
+    AWAITING_STARTUP_PROBE,
+    IN_POST_START_HOOK,
     ContainerRun,
     container_type_of,
     mark_exited,
@@ -133,33 +133,35 @@ def resolve_start_prerequisites(
     mounted = sandbox.mounted
     not_running = [run for run in sandbox.containers if run.state != "running"]
     if not has_started_container(sandbox):
-        found: ResolvedReferences = yield from resolve_references(
+        resolved: ResolvedReferences = yield from resolve_references(
             volume_references(pod), machine.granted
         )
-        lacking = found.missing
-        if machine.attaches and not lacking:
-            lacking = yield from mount_pod_volumes(pod)
-        if lacking:
-            message = f"{waiting_reason(pod.spec)}: {lacking}"
+        error = resolved.missing
+        if machine.attaches and not error:
+            error = yield from mount_pod_volumes(pod)
+        if error:
+            message = f"{waiting_reason(pod.spec)}: {error}"
             return StartPrerequisites(held_up=FrozenMap({run.name: message for run in not_running}))
-        mounted = found.versions
-    given, held_up = {}, {}
+        mounted = resolved.versions
+    env_versions, blocked_by = {}, {}
     for run in not_running:
         container = container_named(pod, run.name)
         if not is_valid_image_name(container.image):
-            held_up[run.name] = f'{INVALID_IMAGE}: couldn\'t parse image name "{container.image}"'
+            blocked_by[run.name] = (
+                f'{INVALID_IMAGE}: couldn\'t parse image name "{container.image}"'
+            )
             continue
         if container.image in machine.missing_images:
             reason = IMAGE_PULL_FAILURE_REASONS[bool(run.held_up_by)]
-            held_up[run.name] = f"{reason}: {container.image}: not found"
+            blocked_by[run.name] = f"{reason}: {container.image}: not found"
             continue
-        found = yield from resolve_references(env_references(pod, container), machine.granted)
-        given[run.name] = found.versions
-        if found.missing:
-            held_up[run.name] = f"CreateContainerConfigError: {found.missing}"
+        resolved = yield from resolve_references(env_references(pod, container), machine.granted)
+        env_versions[run.name] = resolved.versions
+        if resolved.missing:
+            blocked_by[run.name] = f"CreateContainerConfigError: {resolved.missing}"
         elif violates_run_as_non_root(pod.spec, container):
-            held_up[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
-    return StartPrerequisites(mounted, FrozenMap(given), FrozenMap(held_up))
+            blocked_by[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
+    return StartPrerequisites(mounted, FrozenMap(env_versions), FrozenMap(blocked_by))
 
 
 def has_started_container(sandbox: Sandbox) -> bool:
@@ -175,19 +177,21 @@ def container_named(pod: Pod, name: str) -> Container:
 def new_sandbox(machine: Machine, pod: Pod, now: int) -> Sandbox:
     """Build the sandbox for a newly admitted pod, before any of its containers runs."""
     pod = restore_allocation(machine, pod)
-    spec, since = allocated_spec(pod), pod.status.start_time
+    spec, start_time = allocated_spec(pod), pod.status.start_time
     stages = [(c, container_type_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]
     # the API status may be stale
-    counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
-    runs = (ContainerRun(c.name, stage, restarts=counts.get(c.name, 0)) for c, stage in stages)
+    restart_counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
+    runs = (
+        ContainerRun(c.name, stage, restarts=restart_counts.get(c.name, 0)) for c, stage in stages
+    )
     return Sandbox(
         key=key_of(pod),
         uid=pod.metadata.uid,
         requests=effective_requests(spec),
         allocated=desired_resources(spec),
         healthy=all(c.image not in machine.bad_images for c, _ in stages),
-        start_time=now if since is None else since,
+        start_time=now if start_time is None else start_time,
         containers=tuple(restore_container_from_status(pod, run, now) for run in runs),
     )
 
@@ -218,9 +222,9 @@ def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int)
     """
     container = container_named(pod, run.name)
     behaviour = image_behaviour(machine, pod, container)
-    starting = UNPROBED if "startupProbe" in container.rest else ""
+    starting = AWAITING_STARTUP_PROBE if "startupProbe" in container.rest else ""
     if behaviour is not None and hook_seconds(container, POST_START, behaviour):
-        starting = IN_ITS_HOOK
+        starting = IN_POST_START_HOOK
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)
     run = mark_started(run, pod, now, healthy=healthy, probed=probed)
@@ -237,8 +241,8 @@ def image_behaviour(machine: Machine, pod: Pod, container: Container) -> Behavio
 
     Without one, return the default if another container in the pod has a behaviour, otherwise None.
     """
-    known = machine.behaviours
-    if container.image in known:
-        return known[container.image]
+    behaviours = machine.behaviours
+    if container.image in behaviours:
+        return behaviours[container.image]
     containers = (*pod.spec.init_containers, *pod.spec.containers)
-    return Behaviour() if any(each.image in known for each in containers) else None
+    return Behaviour() if any(each.image in behaviours for each in containers) else None

@@ -26,10 +26,10 @@ MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
 """Mirror pod annotation that holds the static pod's UID."""
 
 MIRROR_NAME_TAKEN = "name taken"
-"""Its value, within one sync, if another pod has the mirror pod's name."""
+"""The ``MIRROR_ANNOTATION`` value, within one sync, if another pod has the mirror's name."""
 
 MIRROR_NOT_FOUND = "not found"
-"""Its value, within one sync, if the mirror pod could be neither created nor read."""
+"""The ``MIRROR_ANNOTATION`` value, within one sync, if creating and reading both failed."""
 
 FIRST_STATIC_POD_UID = 60_000
 """First numeric suffix of static pod UIDs, chosen so that their pod IPs are unique."""
@@ -84,11 +84,11 @@ def sync_mirror_pod(view: View, machine: Machine, pod: Pod) -> Program[Effect, A
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
     created: Response = yield Create(evolve(pod, metadata=metadata))
     if not created.ok:  # only its own mirror gets a static pod's status (``syncBatch``)
-        holder: Response = yield Get(Pod.kind, key)
-        is_mirror = holder.ok and MIRROR_ANNOTATION in holder.obj.metadata.annotations
-        if not is_mirror or holder.obj.spec.node_name != machine.name:
+        existing: Response = yield Get(Pod.kind, key)
+        is_mirror = existing.ok and MIRROR_ANNOTATION in existing.obj.metadata.annotations
+        if not is_mirror or existing.obj.spec.node_name != machine.name:
             annotations = metadata.annotations.set(
-                MIRROR_ANNOTATION, MIRROR_NAME_TAKEN if holder.ok else MIRROR_NOT_FOUND
+                MIRROR_ANNOTATION, MIRROR_NAME_TAKEN if existing.ok else MIRROR_NOT_FOUND
             )
             return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
     return pod

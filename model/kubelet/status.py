@@ -29,7 +29,7 @@ from wavetank.model.api.pod import (
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.containers import should_restart_container
 from wavetank.model.kubelet.resize import with_resize_status
-from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun, mark_exited
+from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun, mark_exited
 from wavetank.model.machines.container_timeline import SIGKILL_EXIT_CODE, SIGTERM_EXIT_CODE
 from wavetank.model.machines.machine import Sandbox, with_containers
 
@@ -115,7 +115,7 @@ def _as_reported_container(run: ContainerRun, spec: PodSpec) -> ContainerRun:
     Under OnFailure, the API server would not accept the restart of a container that was reported as
     terminated successfully.
     """
-    if run.starting == IN_ITS_HOOK:
+    if run.starting == IN_POST_START_HOOK:
         return evolve(run, state="waiting", held_up_by=waiting_reason(spec))
     if run.stopped_for and run.state == "ended" and spec.restart_policy != "Never":
         return evolve(run, state="waiting")

@@ -44,7 +44,10 @@ def readiness_gate_types(pod: Pod) -> list[str]:
 
 
 def has_unmet_readiness_gate(pod: Pod, granted: tuple[str, ...]) -> bool:
-    """Return whether a readiness gate is unsatisfied; ``granted`` is as in :class:`Machine`."""
+    """Return whether a readiness gate is unsatisfied.
+
+    ``granted`` lists the gates that are assumed to be satisfied, as in :class:`Machine`.
+    """
     required = {
         each for each in readiness_gate_types(pod) if f"ReadinessGate {each}" not in granted
     }

@@ -101,11 +101,11 @@ def mark_stopping_if_finished(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
             for run in sandbox.containers
         )
         return evolve(sandbox, containers=tuple(runs))
-    left = seconds_to_active_deadline(pod, sandbox, now)
-    if left is None or left > 0:
+    seconds_left = seconds_to_active_deadline(pod, sandbox, now)
+    if seconds_left is None or seconds_left > 0:
         return sandbox
-    since = now if sandbox.ready else sandbox.ready_since
-    return evolve(sandbox, stops_since=now, overdue=True, ready_since=since)
+    ready_since = now if sandbox.ready else sandbox.ready_since
+    return evolve(sandbox, stops_since=now, overdue=True, ready_since=ready_since)
 
 
 def cancel_unjustified_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
@@ -115,11 +115,15 @@ def cancel_unjustified_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
     Containers that have been signalled still exit, and follow the restart policy.
     """
     if sandbox.stops_since is None:
-        is_unfounded = sandbox.state == "stopping"
+        is_unjustified = sandbox.state == "stopping"
     else:
-        left = seconds_to_active_deadline(pod, sandbox, sandbox.stops_since)
-        is_unfounded = sandbox.overdue and sandbox.state != "stopped" and (left is None or left > 0)
-    if not is_unfounded:
+        seconds_left = seconds_to_active_deadline(pod, sandbox, sandbox.stops_since)
+        is_unjustified = (
+            sandbox.overdue
+            and sandbox.state != "stopped"
+            and (seconds_left is None or seconds_left > 0)
+        )
+    if not is_unjustified:
         return sandbox
     return evolve(sandbox, state="running", stops_since=None, overdue=False)
 

@@ -181,7 +181,9 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
                 for run in existing.containers
             )
             # Other pods' containers exit when time passes, which also notifies the kubelet.
-            alone = evolve(machine, pods=FrozenMap({uid: evolve(existing, containers=runs)}))
-            return machine.with_pod(exit_due_containers(alone, now)[0].pods[uid]), ()
+            single_pod_machine = evolve(
+                machine, pods=FrozenMap({uid: evolve(existing, containers=runs)})
+            )
+            return machine.with_pod(exit_due_containers(single_pod_machine, now)[0].pods[uid]), ()
         case InspectMachine():
             return machine, ()

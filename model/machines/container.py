@@ -23,7 +23,7 @@ EXIT_CODES_ANNOTATION = "wavetank.dev/exit-codes"
 
 NEVER_EXITS = "never"
 
-IN_ITS_HOOK, UNPROBED = "postStart", "startupProbe"
+IN_POST_START_HOOK, AWAITING_STARTUP_PROBE = "postStart", "startupProbe"
 
 
 @frozen
@@ -48,8 +48,8 @@ class ContainerRun:
     - ``stopped_for``: the failed probe for which the kubelet is stopping it, or "".
     - ``held_up_by``: the reason why it is not started, as shown in its status.
     - ``given``: the revisions of the objects that its environment comes from, by kind and key.
-    - ``starting``: why a running container does not count as started yet: :data:`IN_ITS_HOOK`,
-      :data:`UNPROBED`, or "" for neither.
+    - ``starting``: why a running container does not count as started yet:
+      :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     """
 
     name: str
@@ -93,7 +93,9 @@ def mark_started(
 
     ``healthy``: its image works. ``probed``: it becomes ready only when its readiness probe passes.
     """
-    ends = run.stage == "init" or (run.stage == "main" and pod.spec.restart_policy != "Always")
+    runs_to_completion = run.stage == "init" or (
+        run.stage == "main" and pod.spec.restart_policy != "Always"
+    )
     restarts = run.restarts + (run.exit_code is not None)
     code = declared_exit_code(pod, restarts) if healthy else 1
     return evolve(
@@ -102,11 +104,13 @@ def mark_started(
         ready=healthy and not probed and run.stage != "init",
         restarts=restarts,
         started_at=now,
-        ends_with=code if ends else None,
+        ends_with=code if runs_to_completion else None,
     )
 
 
 def mark_exited(run: ContainerRun, code: int, now: int, why: str = "") -> ContainerRun:
     """Return the container's state after an exit. ``why`` is the reason, such as OOMKilled."""
-    over = evolve(run, state="ended", ready=False, exit_code=code, finished_at=now, ends_with=None)
-    return evolve(over, answers=(), ends_at=None, starting="", ended_for=why)
+    exited = evolve(
+        run, state="ended", ready=False, exit_code=code, finished_at=now, ends_with=None
+    )
+    return evolve(exited, answers=(), ends_at=None, starting="", ended_for=why)

@@ -36,17 +36,17 @@ def with_scripted_timeline(
 
     ``limit`` is its memory limit in bytes, or None for no limit.
     """
-    answers = [now + behaviour.opens_after]
+    toggle_times = [now + behaviour.opens_after]
     if behaviour.hangs_after is not None:
-        answers.append(now + max(behaviour.hangs_after, behaviour.opens_after))
-    run = evolve(run, behaviour=behaviour, answers=tuple(answers), ends_at=None, ends_for="")
-    after, code, reason = behaviour.ends_after, behaviour.exit_code, ""
+        toggle_times.append(now + max(behaviour.hangs_after, behaviour.opens_after))
+    run = evolve(run, behaviour=behaviour, answers=tuple(toggle_times), ends_at=None, ends_for="")
+    exit_after, code, reason = behaviour.ends_after, behaviour.exit_code, ""
     oom_after = _seconds_until_oom(behaviour, limit)
-    if oom_after is not None and (after is None or oom_after <= after):
-        after, code, reason = oom_after, SIGKILL_EXIT_CODE, OOM_KILLED
-    if after is None:
+    if oom_after is not None and (exit_after is None or oom_after <= exit_after):
+        exit_after, code, reason = oom_after, SIGKILL_EXIT_CODE, OOM_KILLED
+    if exit_after is None:
         return run
-    return evolve(run, ends_at=now + max(after, 1), ends_with=code, ends_for=reason)
+    return evolve(run, ends_at=now + max(exit_after, 1), ends_with=code, ends_for=reason)
 
 
 def fail_on_port_conflict(
@@ -101,25 +101,25 @@ def schedule_graceful_stop(run: ContainerRun, hook: int, grace: int, now: int) -
     hook = min(hook, grace)
     kill_after = max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace
     exit_after = None if stops_in is None else hook + stops_in
-    after, code = (
+    stop_after, code = (
         (kill_after, SIGKILL_EXIT_CODE)
         if exit_after is None or exit_after > kill_after
         else (exit_after, 0)
     )
-    if run.ends_at is not None and run.ends_at <= now + after:
+    if run.ends_at is not None and run.ends_at <= now + stop_after:
         return run
-    return evolve(run, ends_at=now + after, ends_with=code, ends_for="")
+    return evolve(run, ends_at=now + stop_after, ends_with=code, ends_for="")
 
 
 def next_container_exit_time(machine: Machine) -> int | None:
     """Return the time of the next scheduled container exit on the machine, or None."""
-    ends = [
+    exit_times = [
         run.ends_at
         for sandbox in machine.pods.values()
         for run in sandbox.containers
         if run.ends_at is not None and run.state == "running"
     ]
-    return min(ends, default=None)
+    return min(exit_times, default=None)
 
 
 def exit_due_containers(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...]]:

@@ -94,12 +94,16 @@ def with_service_chains(
     rules: ForwardingState, service: str, chains: Mapping[str, ServiceChain]
 ) -> ForwardingState:
     """Replace one Service's rules, and drop session affinity to backends that were removed."""
-    others = {at: chain for at, chain in rules.chains.items() if chain.service != service}
-    changed = FrozenMap({**others, **chains})
-    if changed == rules.chains:
+    others = {
+        destination: chain
+        for destination, chain in rules.chains.items()
+        if chain.service != service
+    }
+    new_chains = FrozenMap({**others, **chains})
+    if new_chains == rules.chains:
         return rules
     return evolve(
-        rules, chains=changed, affinities=prune_stale_affinities(rules.affinities, changed)
+        rules, chains=new_chains, affinities=prune_stale_affinities(rules.affinities, new_chains)
     )
 
 
@@ -124,9 +128,10 @@ _EMPTY_CHAIN = ServiceChain("")
 def choose_backend(
     rules: ForwardingState, client: str, at: str, nth: int, now: Moment
 ) -> tuple[ForwardingState, Backend | None]:
-    """Choose the backend for a client's connection. Return (updated rules, backend or None).
+    """Choose the backend for a client's connection to the destination ``at``.
 
-    ``nth`` stands in for the random choice: an index into the backends, modulo their number.
+    Return (updated rules, backend or None). ``nth`` stands in for the random choice: an index into
+    the backends, modulo their number.
     """
     chain = rules.chains[at]
     if not chain.backends:

@@ -34,6 +34,7 @@ def is_serving(sandbox: Sandbox, now: Moment) -> bool:
 
 
 def _is_responsive(run: ContainerRun, now: Moment) -> bool:
+    # ``answers`` holds the times at which it alternately starts and stops responding.
     return sum(when <= now for when in run.answers) % 2 == 1
 
 

@@ -132,11 +132,11 @@ class Machine:
 
     def powered_off(self) -> Machine:
         """Return the machine after a power failure, with no pods and no forwarding rules."""
-        kept = self.restarts
+        restarts = self.restarts
         for sandbox in self.pods.values():
             if counts := {run.name: run.restarts for run in sandbox.containers if run.restarts}:
-                kept = kept.set(sandbox.uid, FrozenMap(counts))
-        return evolve(self, pods=FrozenMap(), forwarding=NO_RULES, restarts=kept)
+                restarts = restarts.set(sandbox.uid, FrozenMap(counts))
+        return evolve(self, pods=FrozenMap(), forwarding=NO_RULES, restarts=restarts)
 
     def in_use(self) -> dict[str, int]:
         """Return the total requests of its pods by resource, including pods that are stopping."""

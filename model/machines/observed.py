@@ -72,8 +72,8 @@ class RulesWritten(Observation):
     def sentence(self) -> str:
         if not self.chains:
             return f"kube-proxy on node {self.node} removes its rules for Service {self.service}"
-        ends = sorted({each.address for _, chain in self.chains for each in chain.backends})
+        addresses = sorted({each.address for _, chain in self.chains for each in chain.backends})
         return (
             f"kube-proxy on node {self.node} routes Service {self.service} to "
-            f"{', '.join(ends) or 'no endpoints'}"
+            f"{', '.join(addresses) or 'no endpoints'}"
         )

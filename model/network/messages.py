@@ -49,14 +49,17 @@ class Network(Generic[A, M]):
     def has_got(
         self, before: Network[A, M], source: A, target: A, such: Callable[[M], bool]
     ) -> bool:
-        """Return whether ``source``'s step since ``before`` sent ``target`` a matching message."""
+        """Return whether ``source``'s step since ``before`` sent ``target`` a matching message.
+
+        ``such`` is the predicate that the message must satisfy.
+        """
         return any(map(such, self.waiting(source, target)[len(before.waiting(source, target)) :]))
 
     def take(self, source: A, target: A, position: int) -> tuple[M, Network[A, M]]:
         """Return the message at ``position`` (0 is the oldest) and the network without it."""
         queue = self.queues[(source, target)]
-        left = queue[:position] + queue[position + 1 :]
-        return queue[position], self._with_queue((source, target), left)
+        remaining = queue[:position] + queue[position + 1 :]
+        return queue[position], self._with_queue((source, target), remaining)
 
     def duplicate(self, source: A, target: A, position: int) -> Network[A, M]:
         """Append a copy of the message at ``position`` to the end of its link."""
@@ -77,9 +80,9 @@ class Network(Generic[A, M]):
 
     def without(self, address: A) -> Network[A, M]:
         """Drop all messages in flight to ``address``, whose process has died."""
-        gone = [link for link in self.queues if link[1] == address]
+        dropped_links = [link for link in self.queues if link[1] == address]
         return evolve(
-            self, queues=FrozenMap({k: v for k, v in self.queues.items() if k not in gone})
+            self, queues=FrozenMap({k: v for k, v in self.queues.items() if k not in dropped_links})
         )
 
     def in_flight(self) -> Iterator[tuple[Link[A], int, M]]:

@@ -41,7 +41,10 @@ def _with_peer_progress(node: Node, peer: MemberId, progress: Progress) -> Node:
 
 
 def log_progress(node: Node, words: str, peer: MemberId, progress: Progress) -> Node:
-    """Write a debug log line that includes a follower's progress."""
+    """Write a debug log line that includes a follower's progress.
+
+    ``words`` is a format string for the node's id, the peer's id and the progress.
+    """
     if not node.config.logs:
         return node
     return log_line(
@@ -73,10 +76,10 @@ def receive_append_response(node: Node, message: Message) -> Node:
     elif before.state is ProgressState.REPLICATE:
         progress = free_inflights(progress, message.index)
     elif progress.match + 1 >= node.log.first_index:
-        words = (
+        template = (
             "%x recovered from needing snapshot, resumed sending replication messages to %x [%s]"
         )
-        node = log_progress(node, words, peer, progress)
+        node = log_progress(node, template, peer, progress)
         progress = become_replicate(become_probe(progress))
     node = _with_peer_progress(node, peer, progress)
     committed = maybe_commit(node)
@@ -89,8 +92,8 @@ def receive_append_response(node: Node, message: Message) -> Node:
         while sent:  # several messages may fit now
             node, sent = maybe_send_append(node, peer, even_empty=False)
     if peer == node.transferee and is_transferee_caught_up(node, progress):
-        words = "%x sent MsgTimeoutNow to %x after received MsgAppResp"
-        node = send_timeout_now(log_line(node, INFO, words, node.id, peer), peer)
+        template = "%x sent MsgTimeoutNow to %x after received MsgAppResp"
+        node = send_timeout_now(log_line(node, INFO, template, node.id, peer), peer)
     return node
 
 
@@ -138,5 +141,5 @@ def receive_unreachable(node: Node, message: Message) -> Node:
     if progress.state is ProgressState.REPLICATE:
         progress = become_probe(progress)
         node = _with_peer_progress(node, peer, progress)
-    words = "%x failed to send message to %x because it is unreachable [%s]"
-    return log_progress(node, words, peer, progress)
+    template = "%x failed to send message to %x because it is unreachable [%s]"
+    return log_progress(node, template, peer, progress)

@@ -47,13 +47,15 @@ def accept_applying(node: Node, entries: tuple[Entry, ...], *, unstable_too: boo
 def applied_to(node: Node, index: Index, size: int) -> Node:
     """Advance the applied index to ``index``; ``size`` is the bytes newly applied."""
     limit = node.config.max_committed_size_per_ready
-    left = max(0, node.applying.size - size)
+    outstanding_size = max(0, node.applying.size - size)
     applied = max(index, node.applied)
     node = evolve(
         node,
         applied=applied,
         applying=ApplyProgress(
-            max(node.applying.index, applied), left, limit is not None and left >= limit
+            max(node.applying.index, applied),
+            outstanding_size,
+            limit is not None and outstanding_size >= limit,
         ),
     )
     return leave_joint_if_due(node)

@@ -134,14 +134,14 @@ class Configuration:
 
     def sentence(self) -> str:
         """Format the configuration as etcd logs it: ``voters=(1 2 3)&&(1 2) learners=(4)``."""
-        words = f"voters={format_member_ids(self.voters)}"
+        text = f"voters={format_member_ids(self.voters)}"
         if self.outgoing:
-            words += f"&&{format_member_ids(self.outgoing)}"
+            text += f"&&{format_member_ids(self.outgoing)}"
         if self.learners:
-            words += f" learners={format_member_ids(self.learners)}"
+            text += f" learners={format_member_ids(self.learners)}"
         if self.learners_next:
-            words += f" learners_next={format_member_ids(self.learners_next)}"
-        return words + " autoleave" if self.auto_leave else words
+            text += f" learners_next={format_member_ids(self.learners_next)}"
+        return text + " autoleave" if self.auto_leave else text
 
     def protobuf_sentence(self) -> str:
         """Format as a ConfState in protobuf text: ``voters:1 learners:3 auto_leave:false``."""
@@ -151,5 +151,5 @@ class Configuration:
             ("voters_outgoing", self.outgoing),
             ("learners_next", self.learners_next),
         )
-        words = [f"{name}:{each}" for name, ids in fields for each in ids]
-        return " ".join((*words, f"auto_leave:{str(self.auto_leave).lower()}"))
+        parts = [f"{name}:{each}" for name, ids in fields for each in ids]
+        return " ".join((*parts, f"auto_leave:{str(self.auto_leave).lower()}"))

@@ -39,8 +39,8 @@ def switch_to_configuration(node: Node, roster: ConfigAndProgress) -> Node:
     """
     node = evolve(node, configuration=roster.configuration, progress=roster.progress)
     if node.config.logs:
-        words = "%x switched to configuration %s"
-        node = log_line(node, INFO, words, node.id, roster.configuration.sentence())
+        template = "%x switched to configuration %s"
+        node = log_line(node, INFO, template, node.id, roster.configuration.sentence())
     if node.role is not Role.LEADER:
         return node
     if node.id not in node.progress or node.is_learner:
@@ -79,12 +79,12 @@ def leave_joint_if_due(node: Node) -> Node:
     node, accepted = propose_conf_change(node, ConfChange())
     if not node.config.logs:
         return node
-    where = node.configuration.sentence()
+    configuration_text = node.configuration.sentence()
     if not accepted:
-        words = (
+        template = (
             "not initiating automatic transition out of joint configuration %s: "
             "raft proposal dropped"
         )
-        return log_line(node, DEBUG, words, where)
-    words = "initiating automatic transition out of joint configuration %s"
-    return log_line(node, INFO, words, where)
+        return log_line(node, DEBUG, template, configuration_text)
+    template = "initiating automatic transition out of joint configuration %s"
+    return log_line(node, INFO, template, configuration_text)

@@ -74,8 +74,8 @@ def request_votes(node: Node, campaign: CampaignType) -> Node:
     A pre-candidate can win after it has ceased to be a voter, and then still campaigns.
     """
     if not is_promotable(node):
-        words = "%x is unpromotable; campaign() should have been called"
-        node = log_line(node, WARN, words, node.id)
+        template = "%x is unpromotable; campaign() should have been called"
+        node = log_line(node, WARN, template, node.id)
     if campaign is CampaignType.PRE_ELECTION:
         node = become_pre_candidate(node)
         kind, response_kind = MessageType.PRE_VOTE, MessageType.PRE_VOTE_RESP
@@ -111,7 +111,10 @@ def grants_vote(node: Node, message: Message) -> bool:
 
 
 def log_vote_decision(node: Node, words: str, message: Message) -> Node:
-    """Log the decision on a vote request, with the last entry of both logs."""
+    """Log the decision on a vote request, with the last entry of both logs.
+
+    ``words`` is the decision as a format string for the message type, such as ``cast %s for``.
+    """
     if not node.config.logs:
         return node
     kind = message.type.value
@@ -126,13 +129,13 @@ def log_vote_decision(node: Node, words: str, message: Message) -> Node:
 
 def receive_vote(node: Node, message: Message) -> Node:
     """Respond to a MsgVote or MsgPreVote of the current term (or a later one, for MsgPreVote)."""
-    pre = message.type is MessageType.PRE_VOTE
-    kind = MessageType.PRE_VOTE_RESP if pre else MessageType.VOTE_RESP
+    is_pre_vote = message.type is MessageType.PRE_VOTE
+    kind = MessageType.PRE_VOTE_RESP if is_pre_vote else MessageType.VOTE_RESP
     if not grants_vote(node, message):
         node = log_vote_decision(node, "rejected %s from", message)
         return send(node, Message(kind, node.id, message.source, node.term, reject=True))
     node = log_vote_decision(node, "cast %s for", message)
-    if not pre:
+    if not is_pre_vote:
         node = evolve(node, vote=message.source, election_elapsed=0)
     return send(node, Message(kind, node.id, message.source, message.term))
 
@@ -151,10 +154,10 @@ def receive_vote_response(node: Node, message: Message) -> Node:
     if not counts_as_vote(node, message):
         return node
     kind = message.type.value
-    words = "%x received %s rejection from %x at term %d"
+    template = "%x received %s rejection from %x at term %d"
     if not message.reject:
-        words = "%x received %s from %x at term %d"
-    node = log_line(node, INFO, words, node.id, kind, message.source, node.term)
+        template = "%x received %s from %x at term %d"
+    node = log_line(node, INFO, template, node.id, kind, message.source, node.term)
     if message.source not in node.votes:
         node = evolve(node, votes=node.votes.set(message.source, not message.reject))
     if node.config.logs:
@@ -194,11 +197,11 @@ def initial_pending_conf_index(log: Log) -> Index:
 def become_leader(node: Node) -> Node:
     """Become leader and append an empty entry of the new term (section 5.4.2)."""
     node = reset_for_term(node, node.term, role=Role.LEADER, leader=node.id)
-    own = node.progress.get(node.id)
+    own_progress = node.progress.get(node.id)
     progress = node.progress
-    if own is not None:
-        progress = progress.set(node.id, evolve(become_replicate(own), active=True))
+    if own_progress is not None:
+        progress = progress.set(node.id, evolve(become_replicate(own_progress), active=True))
     node = evolve(node, progress=progress, pending_conf_index=initial_pending_conf_index(node.log))
-    led = append_entries(node, (new_proposal_entry(),))
-    assert led is not None  # an empty entry never exceeds the size limit
-    return log_line(led, INFO, "%x became leader at term %d", node.id, node.term)
+    appended = append_entries(node, (new_proposal_entry(),))
+    assert appended is not None  # an empty entry never exceeds the size limit
+    return log_line(appended, INFO, "%x became leader at term %d", node.id, node.term)

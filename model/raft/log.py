@@ -111,12 +111,13 @@ def payload_size(entry: Entry) -> int:
     change = entry.change
     if change is None:
         return data_size(entry.data)
-    singles = [2 + 1 + _varint_size(single.node) for single in change.changes]
+    # Each change has a type (tag and value: 2 bytes) and a node id (tag and varint).
+    change_sizes = [2 + 1 + _varint_size(single.node) for single in change.changes]
     if change.v1:
-        return singles[0]
+        return change_sizes[0]
     if change.leaves_joint:
         return 2 if isinstance(entry.data, ExplicitEmptyData) else 0
-    return 2 + sum(1 + _varint_size(size) + size for size in singles)
+    return 2 + sum(1 + _varint_size(size) + size for size in change_sizes)
 
 
 def entry_size(entry: Entry) -> int:

@@ -40,7 +40,10 @@ class ConfChangeRejected:
 def compute_conf_change(
     roster: ConfigAndProgress, asked: ConfChange, last_index: Index
 ) -> ConfigAndProgress | ConfChangeRejected:
-    """Apply a committed change. Replication to new members starts at ``last_index``."""
+    """Apply the committed change ``asked`` to ``roster``, a configuration with its progress.
+
+    Replication to new members starts at ``last_index``.
+    """
     if asked.leaves_joint:
         return leave_joint(roster)
     if asked.enters_joint:
@@ -99,7 +102,10 @@ def leave_joint(roster: ConfigAndProgress) -> ConfigAndProgress | ConfChangeReje
 
 
 def restore_configuration(configuration: Configuration, last_index: Index) -> ConfigAndProgress:
-    """Build the roster for a snapshot's configuration. Replication starts at ``last_index``."""
+    """Return a snapshot's configuration with new progress for each member.
+
+    Replication starts at ``last_index``.
+    """
     learners = configuration.learners
     progress = {
         node: new_progress(last_index, learner=node in learners) for node in configuration.members()
@@ -135,10 +141,12 @@ def _without_member_id(ids: tuple[MemberId, ...], node: MemberId) -> tuple[Membe
     return tuple(each for each in ids if each != node)
 
 
-def _make_voter(roster: ConfigAndProgress, node: MemberId, last_index: Index) -> ConfigAndProgress:
-    now, known = roster.configuration, roster.progress.get(node)
+def _make_voter(current: ConfigAndProgress, node: MemberId, last_index: Index) -> ConfigAndProgress:
+    now, existing = current.configuration, current.progress.get(node)
     progress = (
-        new_progress(last_index, learner=False) if known is None else evolve(known, learner=False)
+        new_progress(last_index, learner=False)
+        if existing is None
+        else evolve(existing, learner=False)
     )
     return ConfigAndProgress(
         evolve(
@@ -147,40 +155,40 @@ def _make_voter(roster: ConfigAndProgress, node: MemberId, last_index: Index) ->
             learners=_without_member_id(now.learners, node),
             learners_next=_without_member_id(now.learners_next, node),
         ),
-        roster.progress.set(node, progress),
+        current.progress.set(node, progress),
     )
 
 
 def _make_learner(
-    roster: ConfigAndProgress, node: MemberId, last_index: Index
+    current: ConfigAndProgress, node: MemberId, last_index: Index
 ) -> ConfigAndProgress:
     """Make ``node`` a learner. An outgoing voter keeps its vote until the joint config is left."""
-    known: Progress | None = roster.progress.get(node)
-    if known is None:
-        now = roster.configuration
+    existing: Progress | None = current.progress.get(node)
+    if existing is None:
+        now = current.configuration
         return ConfigAndProgress(
             evolve(now, learners=_with_member_id(now.learners, node)),
-            roster.progress.set(node, new_progress(last_index, learner=True)),
+            current.progress.set(node, new_progress(last_index, learner=True)),
         )
-    if known.learner:
-        return roster
-    now = _remove_member(roster, node).configuration
+    if existing.learner:
+        return current
+    now = _remove_member(current, node).configuration
     if node in now.outgoing:
         return ConfigAndProgress(
             evolve(now, learners_next=_with_member_id(now.learners_next, node)),
-            roster.progress.set(node, known),
+            current.progress.set(node, existing),
         )
     return ConfigAndProgress(
         evolve(now, learners=_with_member_id(now.learners, node)),
-        roster.progress.set(node, evolve(known, learner=True)),
+        current.progress.set(node, evolve(existing, learner=True)),
     )
 
 
-def _remove_member(roster: ConfigAndProgress, node: MemberId) -> ConfigAndProgress:
+def _remove_member(current: ConfigAndProgress, node: MemberId) -> ConfigAndProgress:
     """Remove ``node``. An outgoing voter keeps its progress, so it still receives the log."""
-    if node not in roster.progress:
-        return roster
-    now = roster.configuration
+    if node not in current.progress:
+        return current
+    now = current.configuration
     removed = evolve(
         now,
         voters=_without_member_id(now.voters, node),
@@ -188,4 +196,4 @@ def _remove_member(roster: ConfigAndProgress, node: MemberId) -> ConfigAndProgre
         learners_next=_without_member_id(now.learners_next, node),
     )
     stays = node in now.outgoing
-    return ConfigAndProgress(removed, roster.progress if stays else roster.progress.discard(node))
+    return ConfigAndProgress(removed, current.progress if stays else current.progress.discard(node))

@@ -97,18 +97,18 @@ class Message:
             "logTerm": self.log_term,
             "commit": self.commit,
         }
-        words = [self.type.value, *(f"{name}={value}" for name, value in numbers.items() if value)]
+        parts = [self.type.value, *(f"{name}={value}" for name, value in numbers.items() if value)]
         if self.entries:
-            words.append("entries=[" + ", ".join(entry.sentence() for entry in self.entries) + "]")
+            parts.append("entries=[" + ", ".join(entry.sentence() for entry in self.entries) + "]")
         if self.snapshot is not None:
-            words.append(f"snapshot=(index {self.snapshot.index}, term {self.snapshot.term})")
+            parts.append(f"snapshot=(index {self.snapshot.index}, term {self.snapshot.term})")
         if self.reject:
-            words.append("reject=true")
+            parts.append("reject=true")
             if self.reject_hint:
-                words.append(f"rejectHint={self.reject_hint}")
+                parts.append(f"rejectHint={self.reject_hint}")
         if self.context:
-            words.append(self._context_sentence())
-        return " ".join(words)
+            parts.append(self._context_sentence())
+        return " ".join(parts)
 
     def _context_sentence(self) -> str:
         if self.type in (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP):

@@ -271,7 +271,10 @@ def send(node: Node, *messages: Message) -> Node:
 
 
 def log_line(node: Node, level: str, words: str, *values: object) -> Node:
-    """Record a log line if logging is enabled. It is formatted only when read."""
+    """Record a log line if logging is enabled. It is formatted only when read.
+
+    ``words`` is a ``%`` format string for ``values``.
+    """
     if not node.config.logs:
         return node
     return evolve(node, notes=(*node.notes, LogRecord(level, words, values)))

@@ -71,20 +71,20 @@ class Progress:
 
     def sentence(self, messages: int, size: int | None) -> str:
         """Format as etcd does, given the limits: ``StateReplicate match=4 next=6 inflight=1``."""
-        words = f"{self.state.value} match={self.match} next={self.next}"
+        text = f"{self.state.value} match={self.match} next={self.next}"
         if self.learner:
-            words += " learner"
+            text += " learner"
         if self.is_paused:
-            words += " paused"
+            text += " paused"
         if self.pending_snapshot:
-            words += f" pendingSnap={self.pending_snapshot}"
+            text += f" pendingSnap={self.pending_snapshot}"
         if not self.active:
-            words += " inactive"
+            text += " inactive"
         if self.inflights:
-            words += f" inflight={len(self.inflights)}"
+            text += f" inflight={len(self.inflights)}"
             if self.is_full(messages, size):
-                words += "[full]"
-        return words
+                text += "[full]"
+        return text
 
 
 def sent_entries(
@@ -121,8 +121,12 @@ def maybe_update(progress: Progress, index: Index) -> Progress | None:
 
 def free_inflights(progress: Progress, index: Index) -> Progress:
     """Release the in-flight messages up to ``index``, which have arrived."""
-    left = tuple(each for each in progress.inflights if each[0] > index)
-    return progress if len(left) == len(progress.inflights) else evolve(progress, inflights=left)
+    remaining = tuple(each for each in progress.inflights if each[0] > index)
+    return (
+        progress
+        if len(remaining) == len(progress.inflights)
+        else evolve(progress, inflights=remaining)
+    )
 
 
 def maybe_decrease_to(progress: Progress, rejected: Index, hint: Index) -> Progress | None:
@@ -133,39 +137,39 @@ def maybe_decrease_to(progress: Progress, rejected: Index, hint: Index) -> Progr
     if progress.state is ProgressState.REPLICATE:
         if rejected <= progress.match:
             return None
-        following = progress.match + 1
+        next_index = progress.match + 1
         paused = progress.paused
     else:
         if progress.next - 1 != rejected:
             return None
-        following = max(min(rejected, hint + 1), progress.match + 1)
+        next_index = max(min(rejected, hint + 1), progress.match + 1)
         paused = False
     return evolve(
         progress,
-        next=following,
+        next=next_index,
         paused=paused,
-        sent_commit=min(progress.sent_commit, following - 1),
+        sent_commit=min(progress.sent_commit, next_index - 1),
     )
 
 
-def _reset_state(progress: Progress, state: ProgressState, following: Index) -> Progress:
+def _reset_state(progress: Progress, state: ProgressState, next_index: Index) -> Progress:
     return evolve(
         progress,
         state=state,
         paused=False,
         pending_snapshot=0,
         inflights=(),
-        next=following,
+        next=next_index,
     )
 
 
 def become_probe(progress: Progress) -> Progress:
     """Switch to probing, starting after the match index or the snapshot that was sent."""
-    following = progress.match + 1
+    next_index = progress.match + 1
     if progress.state is ProgressState.SNAPSHOT:
-        following = max(following, progress.pending_snapshot + 1)
-    progress = _reset_state(progress, ProgressState.PROBE, following)
-    return evolve(progress, sent_commit=min(progress.sent_commit, following - 1))
+        next_index = max(next_index, progress.pending_snapshot + 1)
+    progress = _reset_state(progress, ProgressState.PROBE, next_index)
+    return evolve(progress, sent_commit=min(progress.sent_commit, next_index - 1))
 
 
 def become_replicate(progress: Progress) -> Progress:

@@ -45,11 +45,11 @@ def propose_entries(
     if node.role is Role.LEADER:
         return _append_proposal(node, entries)
     if node.role is not Role.FOLLOWER or node.leader == NO_MEMBER:
-        words = "%x no leader at term %d; dropping proposal"
-        return log_line(node, INFO, words, node.id, node.term), False
+        template = "%x no leader at term %d; dropping proposal"
+        return log_line(node, INFO, template, node.id, node.term), False
     if node.config.disable_proposal_forwarding:
-        words = "%x not forwarding to leader %x at term %d; dropping proposal"
-        return log_line(node, INFO, words, node.id, node.leader, node.term), False
+        template = "%x not forwarding to leader %x at term %d; dropping proposal"
+        return log_line(node, INFO, template, node.id, node.leader, node.term), False
     message = Message(MessageType.PROP, source or node.id, node.leader, entries=entries)
     return send(node, message), True
 
@@ -58,16 +58,16 @@ def _append_proposal(node: Node, entries: tuple[Entry, ...]) -> ProposalResult:
     if node.id not in node.progress:
         return node, False  # the leader has been removed from the configuration
     if is_transferring(node):
-        words = "%x [term %d] transfer leadership to %x is in progress; dropping proposal"
-        return log_line(node, DEBUG, words, node.id, node.term, node.transferee), False
+        template = "%x [term %d] transfer leadership to %x is in progress; dropping proposal"
+        return log_line(node, DEBUG, template, node.id, node.term, node.transferee), False
     checked = []
     for position, entry in enumerate(entries):
         if entry.change is None:
             checked.append(entry)
             continue
-        why = conf_change_rejection_reason(node, entry.change)
-        if why and not node.config.disable_conf_change_validation:
-            node = log_ignored_conf_change(node, entry.change, why)
+        reason = conf_change_rejection_reason(node, entry.change)
+        if reason and not node.config.disable_conf_change_validation:
+            node = log_ignored_conf_change(node, entry.change, reason)
             checked.append(new_proposal_entry(ExplicitEmptyData()))
             continue
         node = evolve(node, pending_conf_index=node.log.last_index + position + 1)
@@ -118,6 +118,8 @@ def log_ignored_conf_change(node: Node, change: ConfChange, why: str) -> Node:
     """Log that a configuration change is replaced by an empty entry."""
     if not node.config.logs:
         return node
-    words = "%x ignoring conf change %s at config %s: %s"
-    here = node.configuration.sentence()
-    return log_line(node, INFO, words, node.id, describe_conf_change(change), here, why)
+    template = "%x ignoring conf change %s at config %s: %s"
+    configuration_text = node.configuration.sentence()
+    return log_line(
+        node, INFO, template, node.id, describe_conf_change(change), configuration_text, why
+    )

@@ -54,8 +54,8 @@ def read_index(node: Node, context: str) -> Node:
 def forward_read_index(node: Node, message: Message) -> Node:
     """Forward a follower's read to its leader, or drop it if no leader is known."""
     if node.leader == NO_MEMBER:
-        words = "%x no leader at term %d; dropping index reading msg"
-        return log_line(node, INFO, words, node.id, node.term)
+        template = "%x no leader at term %d; dropping index reading msg"
+        return log_line(node, INFO, template, node.id, node.term)
     return send(node, evolve(message, target=node.leader))
 
 

@@ -148,9 +148,9 @@ def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
     if node.config.async_storage_writes:
         ready = evolve(ready, messages=(*ready.messages, *storage_messages(node, ready)))
     else:
-        others = [message for message in node.after_append if message.target != node.id]
-        if others:
-            ready = evolve(ready, messages=(*ready.messages, *others))
+        to_peers = [message for message in node.after_append if message.target != node.id]
+        if to_peers:
+            ready = evolve(ready, messages=(*ready.messages, *to_peers))
         steps = (
             *(message for message in node.after_append if message.target == node.id),
             *storage_append_response(node, ready),
@@ -181,8 +181,8 @@ def storage_append_response(node: Node, ready: Ready) -> tuple[Message, ...]:
     The response identifies the last log entry by index and term, so that it is ignored if that
     entry has been overwritten in the meantime (see ``stable_to``).
     """
-    waiting = node.unstable.offset <= node.log.last_index
-    if not waiting and ready.snapshot is None:
+    has_unstable = node.unstable.offset <= node.log.last_index
+    if not has_unstable and ready.snapshot is None:
         return ()
     return (
         Message(
@@ -190,8 +190,8 @@ def storage_append_response(node: Node, ready: Ready) -> tuple[Message, ...]:
             APPEND_THREAD,
             node.id,
             node.term,
-            node.log.last_term if waiting else Term(0),
-            node.log.last_index if waiting else Index(0),
+            node.log.last_term if has_unstable else Term(0),
+            node.log.last_index if has_unstable else Index(0),
             snapshot=ready.snapshot,
         ),
     )
@@ -221,14 +221,14 @@ def storage_messages(node: Node, ready: Ready) -> tuple[Message, ...]:
             ),
         )
     if ready.committed_entries:
-        work = Message(
+        apply_message = Message(
             MessageType.STORAGE_APPLY,
             node.id,
             APPLY_THREAD,
             entries=ready.committed_entries,
             responses=(apply_response(node, ready.committed_entries),),
         )
-        messages = (*messages, work)
+        messages = (*messages, apply_message)
     return messages
 
 

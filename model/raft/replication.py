@@ -38,20 +38,20 @@ def append_entries(node: Node, entries: tuple[Entry, ...]) -> Node | None:
     size limit would be exceeded.
     """
     last = node.log.last_index
-    placed = tuple(
+    new_entries = tuple(
         Entry(node.term, last + number, entry.data, entry.change)
         for number, entry in enumerate(entries, start=1)
     )
-    size = sum(payload_size(entry) for entry in placed)
+    size = sum(payload_size(entry) for entry in new_entries)
     if exceeds_uncommitted_size(node, size):
         return None
-    log = node.log.append(*placed)
-    own = Message(MessageType.APP_RESP, node.id, node.id, node.term, index=log.last_index)
+    log = node.log.append(*new_entries)
+    self_ack = Message(MessageType.APP_RESP, node.id, node.id, node.term, index=log.last_index)
     return evolve(
         node,
         log=log,
         uncommitted_size=node.uncommitted_size + size,
-        after_append=(*node.after_append, own),
+        after_append=(*node.after_append, self_ack),
     )
 
 
@@ -175,16 +175,16 @@ def truncate_and_append(node: Node, entries: tuple[Entry, ...]) -> Node:
     position = first_conflict_position(node.log, entries)
     if position is None:
         return node
-    fresh = entries[position:]
-    first = fresh[0].index
+    new_entries = entries[position:]
+    first = new_entries[0].index
     log = node.log
     if first > log.last_index:
-        return evolve(node, log=log.append(*fresh))
+        return evolve(node, log=log.append(*new_entries))
     node = log_line(
         node,
         INFO,
         "found conflict at index %d [existing term: %d, conflicting term: %d]",
-        *(first, log.term_at(first) or 0, fresh[0].term),
+        *(first, log.term_at(first) or 0, new_entries[0].term),
     )
     unstable = node.unstable
     if first <= unstable.offset:
@@ -193,7 +193,7 @@ def truncate_and_append(node: Node, entries: tuple[Entry, ...]) -> Node:
     else:
         node = log_line(node, INFO, "truncate the unstable entries before index %d", first)
         unstable = evolve(unstable, in_progress=min(unstable.in_progress, first))
-    return evolve(node, log=log.overwritten(fresh), unstable=unstable)
+    return evolve(node, log=log.overwritten(new_entries), unstable=unstable)
 
 
 def _queue_append_response(node: Node, leader: MemberId, index: Index) -> Node:
@@ -225,14 +225,14 @@ def broadcast_heartbeat(node: Node) -> Node:
     context = heartbeat_context(node)
     progress = node.progress
     outbox = node.outbox
-    for peer, each in node.progress.items():
+    for peer, peer_progress in node.progress.items():
         if peer != node.id:
-            commit = heartbeat_commit(each.match, node.commit)
+            commit = heartbeat_commit(peer_progress.match, node.commit)
             message = Message(
                 MessageType.HEARTBEAT, node.id, peer, node.term, commit=commit, context=context
             )
             outbox = (*outbox, message)
-            progress = progress.set(peer, sent_commit(each, commit))
+            progress = progress.set(peer, sent_commit(peer_progress, commit))
     return evolve(node, outbox=outbox, progress=progress)
 
 
@@ -257,30 +257,30 @@ def stable_to(node: Node, term: Term, index: Index) -> Node:
     disk.
     """
     unstable = node.unstable
-    ours = node.log.term_at(index)
-    if index < unstable.offset or ours is None:
+    log_term = node.log.term_at(index)
+    if index < unstable.offset or log_term is None:
         snapshot = unstable.snapshot
         if snapshot is not None and snapshot.index == index:
-            words = "entry at index %d matched unstable snapshot; ignoring"
+            template = "entry at index %d matched unstable snapshot; ignoring"
         else:
-            words = "entry at index %d missing from unstable log; ignoring"
-        return log_line(node, INFO, words, index)
-    if not is_persisted_entry_current(ours, term):
+            template = "entry at index %d missing from unstable log; ignoring"
+        return log_line(node, INFO, template, index)
+    if not is_persisted_entry_current(log_term, term):
         return log_line(
             node,
             INFO,
             "entry at (index,term)=(%d,%d) mismatched with entry at (%d,%d) in unstable log; "
             "ignoring",
-            *(index, term, index, ours),
+            *(index, term, index, log_term),
         )
     following = index + 1
-    moved = Unstable(
+    new_unstable = Unstable(
         following,
         max(unstable.in_progress, following),
         unstable.snapshot,
         unstable.snapshot_in_progress,
     )
-    return evolve(node, unstable=moved)
+    return evolve(node, unstable=new_unstable)
 
 
 def is_persisted_entry_current(ours: Term, acknowledged: Term) -> bool:

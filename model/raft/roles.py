@@ -20,12 +20,12 @@ NO_VOTES: FrozenMap[MemberId, bool] = FrozenMap()
 
 def reset_for_term(node: Node, term: Term, **changes: Any) -> Node:
     """Reset the node for a new role in ``term``, then set the fields in ``changes``."""
-    fresh = {"vote": NO_MEMBER} if term != node.term else {}
+    cleared_vote = {"vote": NO_MEMBER} if term != node.term else {}
     node = evolve(
         node,
         **{
             "term": term,
-            **fresh,
+            **cleared_vote,
             "leader": NO_MEMBER,
             "transferee": NO_MEMBER,
             "election_elapsed": 0,

@@ -20,12 +20,12 @@ def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node,
     there is no snapshot.
     """
     if not progress.active:
-        words = "ignore sending snapshot to %x since it is not recently active"
-        return log_line(node, DEBUG, words, peer), False
+        template = "ignore sending snapshot to %x since it is not recently active"
+        return log_line(node, DEBUG, template, peer), False
     snapshot = node.snapshot
     if snapshot.index == 0:
-        words = "%x failed to send snapshot to %x because snapshot is temporarily unavailable"
-        return log_line(node, DEBUG, words, node.id, peer), False
+        template = "%x failed to send snapshot to %x because snapshot is temporarily unavailable"
+        return log_line(node, DEBUG, template, node.id, peer), False
     limits = node.config.inflight_limits
     if node.config.logs:
         node = log_line(
@@ -77,8 +77,8 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
     if snapshot.index <= node.commit:
         return node
     if node.role is not Role.FOLLOWER:
-        words = "%x attempted to restore snapshot as leader; should never happen"
-        return become_follower(log_line(node, WARN, words, node.id), node.term + 1, NO_MEMBER)
+        template = "%x attempted to restore snapshot as leader; should never happen"
+        return become_follower(log_line(node, WARN, template, node.id), node.term + 1, NO_MEMBER)
     configuration = snapshot.configuration
     if node.id not in configuration.members():
         return log_line(
@@ -92,7 +92,7 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         node = _log_snapshot_event(node, "fast-forwarded commit to snapshot", snapshot)
         return evolve(node, commit=snapshot.index)
     unstable = node.unstable
-    following = snapshot.index + 1
+    next_index = snapshot.index + 1
     node = log_line(
         node,
         INFO,
@@ -102,14 +102,14 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         *(node.commit, node.applied, node.applying.index, unstable.offset, unstable.in_progress),
         *(node.log.last_index + 1 - unstable.offset, snapshot.index, snapshot.term),
     )
-    roster = restore_roster(configuration, snapshot.index)
+    restored = restore_roster(configuration, snapshot.index)
     node = evolve(
         node,
         log=Log((), snapshot.index, snapshot.term),
-        unstable=Unstable(following, following, snapshot),
+        unstable=Unstable(next_index, next_index, snapshot),
         commit=snapshot.index,
         configuration=configuration,
-        progress=roster.progress,
+        progress=restored.progress,
     )
     if node.config.logs:
         node = log_line(
@@ -118,11 +118,11 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
     return _log_snapshot_event(node, "restored snapshot", snapshot)
 
 
-def _log_snapshot_event(node: Node, what: str, snapshot: Snapshot) -> Node:
+def _log_snapshot_event(node: Node, event: str, snapshot: Snapshot) -> Node:
     return log_line(
         node,
         INFO,
-        f"%x [commit: %d, lastindex: %d, lastterm: %d] {what} [index: %d, term: %d]",
+        f"%x [commit: %d, lastindex: %d, lastterm: %d] {event} [index: %d, term: %d]",
         *(node.id, node.commit, node.log.last_index, node.log.last_term),
         *(snapshot.index, snapshot.term),
     )

@@ -27,18 +27,18 @@ def start_node(
     snapshot's index.
     """
     log, snapshot = stable.log, stable.snapshot
-    following = log.last_index + 1
-    done = max(log.compacted, snapshot.index if applied is None else applied)
+    next_index = log.last_index + 1
+    applied_index = max(log.compacted, snapshot.index if applied is None else applied)
     node = Node(
         id=node_id,
         config=config,
         term=stable.term,
         vote=stable.vote,
         log=log,
-        unstable=Unstable(following, following),
-        commit=max(stable.commit, done),
-        applied=done,
-        applying=ApplyProgress(done),
+        unstable=Unstable(next_index, next_index),
+        commit=max(stable.commit, applied_index),
+        applied=applied_index,
+        applying=ApplyProgress(applied_index),
         snapshot=snapshot,
     )
     node = switch_to_configuration(

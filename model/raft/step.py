@@ -58,10 +58,10 @@ def step(node: Node, message: Message) -> Node:
     """Process ``message`` and return the updated node."""
     term = message.term
     if term > node.term:
-        met = handle_higher_term(node, message)
-        if met is None:
+        updated = handle_higher_term(node, message)
+        if updated is None:
             return node if not node.config.logs else log_vote_ignored_in_lease(node, message)
-        node = met
+        node = updated
     elif 0 < term < node.term:
         return handle_lower_term(node, message)
     handler = COMMON_HANDLERS.get(message.type) or HANDLERS_BY_ROLE[node.role].get(message.type)
@@ -107,11 +107,13 @@ def handle_higher_term(node: Node, message: Message) -> Node | None:
 
 def log_vote_ignored_in_lease(node: Node, message: Message) -> Node:
     """Log that a vote request was ignored because the lease has not expired."""
-    left = node.config.election_timeout - node.election_elapsed
-    noted = log_vote_decision(node, "ignored %s from", message)
-    last = noted.notes[-1]
-    words = f"{last.words}: lease is not expired (remaining ticks: %d)"
-    return evolve(node, notes=(*node.notes, type(last)(last.level, words, (*last.values, left))))
+    remaining_ticks = node.config.election_timeout - node.election_elapsed
+    logged = log_vote_decision(node, "ignored %s from", message)
+    last = logged.notes[-1]
+    template = f"{last.words}: lease is not expired (remaining ticks: %d)"
+    return evolve(
+        node, notes=(*node.notes, type(last)(last.level, template, (*last.values, remaining_ticks)))
+    )
 
 
 def handle_lower_term(node: Node, message: Message) -> Node:
@@ -192,7 +194,7 @@ def _follow_sender_then(handler: Handler) -> Handler:
     return follow
 
 
-def _drop_proposal(node: Node, message: Message) -> Node:
+def _receive_proposal(node: Node, message: Message) -> Node:
     return propose_entries(node, message.entries, message.source)[0]
 
 
@@ -201,7 +203,7 @@ COMMON_HANDLERS: Mapping[MessageType, Handler] = {
     MessageType.HUP: lambda node, m: campaign(node),
     MessageType.VOTE: lambda node, m: receive_vote(node, m),
     MessageType.PRE_VOTE: lambda node, m: receive_vote(node, m),
-    MessageType.PROP: lambda node, m: _drop_proposal(node, m),
+    MessageType.PROP: lambda node, m: _receive_proposal(node, m),
     MessageType.STORAGE_APPEND_RESP: lambda node, m: receive_storage_append_response(node, m),
     MessageType.STORAGE_APPLY_RESP: lambda node, m: receive_storage_apply_response(node, m),
 }

@@ -54,8 +54,8 @@ def check_quorum(node: Node) -> Node:
     """Step down unless a quorum has been active since the last check."""
     active = [peer for peer, each in node.progress.items() if each.active or peer == node.id]
     if not joint_has_quorum(node.configuration, active):
-        words = "%x stepped down to follower since quorum is not active"
-        node = become_follower(log_line(node, WARN, words, node.id), node.term, NO_MEMBER)
+        template = "%x stepped down to follower since quorum is not active"
+        node = become_follower(log_line(node, WARN, template, node.id), node.term, NO_MEMBER)
     progress = node.progress
     for peer, each in node.progress.items():
         if peer != node.id and each.active:

@@ -40,8 +40,8 @@ def receive_transfer(node: Node, message: Message) -> Node:
         return log_line(node, DEBUG, "%x no progress available for %x", node.id, peer)
     if progress.learner:
         return log_line(node, DEBUG, "%x is learner. Ignored transferring leadership", node.id)
-    before = node.transferee
-    if before == peer:
+    previous_transferee = node.transferee
+    if previous_transferee == peer:
         return log_line(
             node,
             INFO,
@@ -49,27 +49,29 @@ def receive_transfer(node: Node, message: Message) -> Node:
             "ignores request to same node %x",
             *(node.id, node.term, peer, peer),
         )
-    if before != NO_MEMBER:
-        words = "%x [term %d] abort previous transferring leadership to %x"
-        node = log_line(abort_transfer(node), INFO, words, node.id, node.term, before)
+    if previous_transferee != NO_MEMBER:
+        template = "%x [term %d] abort previous transferring leadership to %x"
+        node = log_line(
+            abort_transfer(node), INFO, template, node.id, node.term, previous_transferee
+        )
     if peer == node.id:
-        words = "%x is already leader. Ignored transferring leadership to self"
-        return log_line(node, DEBUG, words, node.id)
-    words = "%x [term %d] starts to transfer leadership to %x"
-    node = log_line(node, INFO, words, node.id, node.term, peer)
+        template = "%x is already leader. Ignored transferring leadership to self"
+        return log_line(node, DEBUG, template, node.id)
+    template = "%x [term %d] starts to transfer leadership to %x"
+    node = log_line(node, INFO, template, node.id, node.term, peer)
     # The transfer must finish within one election timeout.
     node = evolve(node, election_elapsed=0, transferee=peer)
     if is_transferee_caught_up(node, progress):
-        words = "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log"
-        return log_line(send_timeout_now(node, peer), INFO, words, node.id, peer, peer)
+        template = "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log"
+        return log_line(send_timeout_now(node, peer), INFO, template, node.id, peer, peer)
     return send_append(node, peer)  # if paused, the peer's next response resumes replication
 
 
 def forward_transfer(node: Node, message: Message) -> Node:
     """Forward a follower's transfer request to its leader."""
     if node.leader == NO_MEMBER:
-        words = "%x no leader at term %d; dropping leader transfer msg"
-        return log_line(node, INFO, words, node.id, node.term)
+        template = "%x no leader at term %d; dropping leader transfer msg"
+        return log_line(node, INFO, template, node.id, node.term)
     return send(node, evolve(message, target=node.leader, term=node.term))
 
 
@@ -105,6 +107,6 @@ def forget_leader(node: Node) -> Node:
         return log_line(node, ERROR, "ignoring MsgForgetLeader due to ReadOnlyLeaseBased")
     if node.leader == NO_MEMBER:
         return node
-    words = "%x forgetting leader %x at term %d"
-    node = log_line(node, INFO, words, node.id, node.leader, node.term)
+    template = "%x forgetting leader %x at term %d"
+    node = log_line(node, INFO, template, node.id, node.leader, node.term)
     return evolve(node, leader=NO_MEMBER)

@@ -12,9 +12,9 @@ from typing import TypeAlias
 from wavetank.model.api.pod import Pod
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.scheduler.affinity_terms import (
-    AWAY,
-    NEAR,
     PREFERRED,
+    REQUIRED_AFFINITY,
+    REQUIRED_ANTI_AFFINITY,
     NamespaceLabels,
     ResolvedAffinityTerm,
     pod_affinity_terms,
@@ -52,20 +52,28 @@ class AffinityPreFilterState:
 
 def pre_filter_pod_affinity(pod: Pod, snapshot: Snapshot) -> AffinityPreFilterState | None:
     """PreFilter: count the relevant pods. Return None if no required term involves this pod."""
-    own, others = pod_affinity_terms(pod), _existing_terms_matching(pod, snapshot)
-    if not own and not others:
+    own_terms, existing_terms = pod_affinity_terms(pod), _existing_terms_matching(pod, snapshot)
+    if not own_terms and not existing_terms:
         return None
-    wanted = tuple(term for term in own if term.sort == NEAR)
-    near = tuple(_count_matching_pods(wanted, term.topology_key, snapshot) for term in wanted)
-    away = tuple(
-        _count_matching_pods((t,), t.topology_key, snapshot) for t in own if t.sort == AWAY
+    affinity_terms = tuple(term for term in own_terms if term.sort == REQUIRED_AFFINITY)
+    affinity = tuple(
+        _count_matching_pods(affinity_terms, term.topology_key, snapshot) for term in affinity_terms
     )
-    forbidden = tuple(_count_pods_with_term(term, snapshot) for term in others if term.sort == AWAY)
-    matches_itself = all(term.is_about(pod, snapshot.namespaces) for term in wanted)
-    is_first = matches_itself and not any(pods for _, pods in near)
+    anti_affinity = tuple(
+        _count_matching_pods((t,), t.topology_key, snapshot)
+        for t in own_terms
+        if t.sort == REQUIRED_ANTI_AFFINITY
+    )
+    forbidden = tuple(
+        _count_pods_with_term(term, snapshot)
+        for term in existing_terms
+        if term.sort == REQUIRED_ANTI_AFFINITY
+    )
+    matches_itself = all(term.is_about(pod, snapshot.namespaces) for term in affinity_terms)
+    is_first = matches_itself and not any(pods for _, pods in affinity)
     return (
-        AffinityPreFilterState(forbidden, near, away, is_first)
-        if forbidden or near or away
+        AffinityPreFilterState(forbidden, affinity, anti_affinity, is_first)
+        if forbidden or affinity or anti_affinity
         else None
     )
 
@@ -102,21 +110,21 @@ def inter_pod_affinity_scores(
     ]
     weighted += [
         (
-            required_weight if term.sort == NEAR else term.weight,
+            required_weight if term.sort == REQUIRED_AFFINITY else term.weight,
             _count_pods_with_term(term, snapshot),
         )
         for term in _existing_terms_matching(pod, snapshot)
-        if term.sort != AWAY
+        if term.sort != REQUIRED_ANTI_AFFINITY
     ]
     if not weighted:
         return None
-    raw = [0] * len(nodes)
+    scores = [0] * len(nodes)
     for weight, (key, pods) in weighted:
         for index, info in enumerate(nodes):
             domain = info.node.metadata.labels.get(key)
             if domain is not None:
-                raw[index] += weight * pods.get(domain, 0)
-    return raw
+                scores[index] += weight * pods.get(domain, 0)
+    return scores
 
 
 @memoize_last_call
@@ -143,9 +151,9 @@ def _count_pods_with_term(term: ResolvedAffinityTerm, snapshot: Snapshot) -> Dom
 def _pods_with_term_on_node(
     term: ResolvedAffinityTerm, info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
-    number = info.terms.get(term, 0)
-    domain = info.node.metadata.labels.get(term.topology_key) if number else None
-    return () if domain is None else ((domain, number),)
+    count = info.terms.get(term, 0)
+    domain = info.node.metadata.labels.get(term.topology_key) if count else None
+    return () if domain is None else ((domain, count),)
 
 
 def _count_matching_pods(

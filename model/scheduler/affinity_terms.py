@@ -20,7 +20,7 @@ from wavetank.model.values import frozen
 NamespaceLabels: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
 """Namespace labels by namespace name. An unknown namespace has only its name label."""
 
-NEAR, AWAY, PREFERRED = "affinity", "anti-affinity", "preferred"
+REQUIRED_AFFINITY, REQUIRED_ANTI_AFFINITY, PREFERRED = "affinity", "anti-affinity", "preferred"
 
 
 @frozen(cache_hash=True)
@@ -30,7 +30,7 @@ class ResolvedAffinityTerm:
     - ``selector``: the label selector for pods.
     - ``namespaces``, ``namespace_selector``: the namespaces in which pods match.
     - ``topology_key``: the node label whose values define the domains.
-    - ``sort``: NEAR or AWAY for a required term, otherwise PREFERRED.
+    - ``sort``: the type of term: REQUIRED_AFFINITY, REQUIRED_ANTI_AFFINITY or PREFERRED.
     - ``weight``: the weight of a preferred term; negative for anti-affinity.
     """
 
@@ -45,10 +45,12 @@ class ResolvedAffinityTerm:
     def values(self) -> frozenset[str]:
         """Label values that every matching pod has, used to rule out most pods quickly."""
         selector = self.selector or LabelSelector()
-        single = (
+        single_valued = (
             e for e in selector.match_expressions if e.operator == "In" and len(e.values) == 1
         )
-        return frozenset((*selector.match_labels.values(), *(each.values[0] for each in single)))
+        return frozenset(
+            (*selector.match_labels.values(), *(each.values[0] for each in single_valued))
+        )
 
     def is_about(self, pod: Pod, known: NamespaceLabels) -> bool:
         """Return whether the term matches the pod; ``known`` holds the namespace labels."""
@@ -70,9 +72,10 @@ def pod_affinity_terms(pod: Pod) -> tuple[ResolvedAffinityTerm, ...]:
     affinity, meta = pod.spec.affinity, pod.metadata
     if affinity is None:
         return ()
-    shared = IdentityKey(affinity)
+    cache_key = IdentityKey(affinity)
     return _resolve_terms(
-        shared if meta.generation else _with_label_keys_merged(shared, meta.labels), meta.namespace
+        cache_key if meta.generation else _with_label_keys_merged(cache_key, meta.labels),
+        meta.namespace,
     )
 
 
@@ -87,18 +90,18 @@ def _with_label_keys_merged(
 def _resolve_terms(
     affinity: IdentityKey[Affinity], namespace: str
 ) -> tuple[ResolvedAffinityTerm, ...]:
-    def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> ResolvedAffinityTerm:
+    def term(spec: PodAffinityTerm, term_type: str, weight: int = 0) -> ResolvedAffinityTerm:
         selector, namespace_selector = spec.label_selector, namespace_selector_of(spec)
         namespaces = spec.namespaces or ((namespace,) if namespace_selector is None else ())
         return _intern_term(
             ResolvedAffinityTerm(
-                selector, namespaces, namespace_selector, spec.topology_key, sort, weight
+                selector, namespaces, namespace_selector, spec.topology_key, term_type, weight
             )
         )
 
     return (
-        *(term(each, NEAR) for each in affinity.it.pod),
-        *(term(each, AWAY) for each in affinity.it.pod_anti),
+        *(term(each, REQUIRED_AFFINITY) for each in affinity.it.pod),
+        *(term(each, REQUIRED_ANTI_AFFINITY) for each in affinity.it.pod_anti),
         *(term(each, PREFERRED, weight) for weight, each in affinity.it.preferred_pods),
     )
 

@@ -57,9 +57,9 @@ def assume_and_reserve(
     if is_slow:
         yield EmitObservation(Reserves(key, node, view, memory))
         yield Enqueue(waiting_pods(memory))
-    name, result = _run_extension_point("reserve", view, memory, profile, pod)
+    plugin_name, result = _run_extension_point("reserve", view, memory, profile, pod)
     if isinstance(result, Refusal):
-        return (yield from handle_binding_failure(view, profile, pod, node, name, result))
+        return (yield from handle_binding_failure(view, profile, pod, node, plugin_name, result))
     return (yield from start_binding_cycle(view, memory, profile, pod))
 
 
@@ -72,17 +72,19 @@ def start_binding_cycle(
     node = assumed.node_name
     if assumed.waits_for == VOLUME_BINDING:
         seconds = profile.config.bind_timeout_seconds
-        name, result = VOLUME_BINDING, wait_for_claims_bound(view, pod, assumed, seconds)
+        plugin_name, result = VOLUME_BINDING, wait_for_claims_bound(view, pod, assumed, seconds)
     else:
-        name, result = _run_extension_point("permit", view, memory, profile, pod)
+        plugin_name, result = _run_extension_point("permit", view, memory, profile, pod)
     if isinstance(result, Wait):
         remaining = assumed.bound_at + result.seconds - view.now
         if remaining > 0:
-            yield Remember(_mark_waiting_on_plugin(memory, pod, name))
-            return Reconciled(remaining, f"assumed on node {node}, waiting for plugin {name}")
-        result = Refusal((f"it has waited for {name} for {result.seconds} s",))
+            yield Remember(_mark_waiting_on_plugin(memory, pod, plugin_name))
+            return Reconciled(
+                remaining, f"assumed on node {node}, waiting for plugin {plugin_name}"
+            )
+        result = Refusal((f"it has waited for {plugin_name} for {result.seconds} s",))
     if result is not None:
-        return (yield from handle_binding_failure(view, profile, pod, node, name, result))
+        return (yield from handle_binding_failure(view, profile, pod, node, plugin_name, result))
     if assumed.waits_for:
         yield Remember(_mark_waiting_on_plugin(memory, pod, ""))
     yield Spawn(run_binding_cycle, (view, key, node))
@@ -95,7 +97,7 @@ def _run_extension_point(
     """Run an extension point. Return the first rejection, or else the shortest wait, with its
     plugin.
     """
-    waits, node = {}, memory.assumed[key_of(pod)].node_name
+    plugin_by_timeout, node = {}, memory.assumed[key_of(pod)].node_name
     for plugin, run_plugin in profile.at[point]:
         snapshot = build_cycle_snapshot(view, memory)
         info = snapshot.named(node)
@@ -105,13 +107,16 @@ def _run_extension_point(
         if isinstance(result, Refusal):
             return plugin.name, result
         if result is not None:
-            waits[min(result.seconds, MAX_PERMIT_WAIT_SECONDS)] = plugin.name
-    return next(((waits[seconds], Wait(seconds)) for seconds in sorted(waits)), ("", None))
+            plugin_by_timeout[min(result.seconds, MAX_PERMIT_WAIT_SECONDS)] = plugin.name
+    return next(
+        ((plugin_by_timeout[seconds], Wait(seconds)) for seconds in sorted(plugin_by_timeout)),
+        ("", None),
+    )
 
 
 def _find_assumed_pod(memory: SchedulerMemory, pod: Pod) -> AssumedPod | None:
-    found = memory.assumed.get(key_of(pod))
-    return found if found is not None and found.uid == pod.metadata.uid else None
+    assumed = memory.assumed.get(key_of(pod))
+    return assumed if assumed is not None and assumed.uid == pod.metadata.uid else None
 
 
 def _mark_waiting_on_plugin(memory: SchedulerMemory, pod: Pod, plugin: str) -> SchedulerMemory:

@@ -63,8 +63,10 @@ def build_cycle_snapshot(view: View, memory: SchedulerMemory) -> Snapshot:
     snapshot = _update_node_snapshot(view.cache(Node), pods)
     other_caches = [view.cache(kind) for kind in view.kinds if kind not in (Pod.kind, Node.kind)]
     if other_caches:
-        around = _snapshot_of_other_objects(*other_caches)
-        snapshot = evolve(around, nodes=snapshot.nodes, has_affinity=snapshot.has_affinity)
+        of_other_objects = _snapshot_of_other_objects(*other_caches)
+        snapshot = evolve(
+            of_other_objects, nodes=snapshot.nodes, has_affinity=snapshot.has_affinity
+        )
         snapshot = snapshot if "StorageClass" in view.kinds else evolve(snapshot, storage=None)
         if snapshot.devices is None and "ResourceSlice" in view.kinds:
             snapshot = evolve(snapshot, devices=_NO_DEVICES)
@@ -94,8 +96,8 @@ def _update_node_snapshot(nodes: InformerCache, pods: InformerCache) -> Snapshot
     if nodes is not old_nodes:
         names.update(name for name, _, _ in nodes.objects.changes_from(old_nodes.objects))
     if pods is not old_pods:
-        for _, was, now in pods.objects.changes_from(old_pods.objects):
-            names.update(each.obj.spec.node_name for each in (was, now) if each is not None)
+        for _, old, new in pods.objects.changes_from(old_pods.objects):
+            names.update(each.obj.spec.node_name for each in (old, new) if each is not None)
     changed = {name: _build_node_info(name, nodes, pods) for name in sorted(names) if name}
     snapshot = with_nodes(snapshot, changed) if changed else snapshot
     _last_snapshot_memo()[0] = nodes, pods, snapshot

@@ -33,7 +33,7 @@ _COMPARISONS: Mapping[type, Callable[[Any, Any], Any]] = {
     ast.GtE: operator.ge,
     ast.In: lambda item, items: item in items,
 }
-_STRING_METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
+_CEL_METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
     "startsWith": str.startswith,
     "endsWith": str.endswith,
     "contains": operator.contains,
@@ -48,8 +48,9 @@ def selects_device(expression: str, driver: str, device: UntypedFields) -> bool 
     """Return whether the expression selects a device of this driver, or None if unsupported."""
     if len(expression) > MAX_EXPRESSION_LENGTH or "\\" in expression:
         return None
+    # String literals stay as they are. ``!`` becomes ``~``, which binds as tightly.
     text = _TOKEN_RE.sub(
-        lambda found: _CEL_TO_PYTHON_OPERATORS.get(found[0], found[0].strip() or " "), expression
+        lambda match: _CEL_TO_PYTHON_OPERATORS.get(match[0], match[0].strip() or " "), expression
     )
     try:
         fields = {
@@ -79,11 +80,11 @@ def _group_by_domain(
     values: UntypedFields, driver: str, convert: Callable[[Any], Any]
 ) -> _ValuesByDomain:
     """Group qualified names by domain. The default domain is the driver's name."""
-    found = _ValuesByDomain()
+    by_domain = _ValuesByDomain()
     for key, value in values.items():
         domain, _, name = key.rpartition("/")
-        found.setdefault(domain or driver, {})[name] = convert(value)
-    return found
+        by_domain.setdefault(domain or driver, {})[name] = convert(value)
+    return by_domain
 
 
 def _attribute_value(value: Any) -> Any:
@@ -119,7 +120,7 @@ def _evaluate_ast(node: ast.expr, names: Mapping[str, Any]) -> Any:
         case ast.Call(ast.Name("has"), [ast.Attribute(parent, name)]):
             return name in _evaluate_ast(parent, names)
         case ast.Call(ast.Attribute(receiver, method), [argument]):
-            return _STRING_METHODS[method](
+            return _CEL_METHODS[method](
                 _evaluate_ast(receiver, names), _evaluate_ast(argument, names)
             )
     raise ValueError("unsupported expression")

@@ -86,21 +86,23 @@ class DraIndex:
         """Yield the result of each selector of a request and its class; None if unsupported."""
         from wavetank.model.scheduler.device_selectors import selects_device
 
-        for holder in (self.classes.get(string_field(request, "deviceClassName")), request):
-            for _, each in enumerate_list_field(holder or FrozenMap(), "selectors"):
+        for source in (self.classes.get(string_field(request, "deviceClassName")), request):
+            for _, each in enumerate_list_field(source or FrozenMap(), "selectors"):
                 expression = string_field(nested_object(each, "cel"), "expression")
                 yield selects_device(expression, device.driver, device.fields)
 
     def suitable(self, request: UntypedFields, devices: Sequence[Device]) -> list[int]:
         """Return the indexes of the devices that a request may get."""
-        return [at for at, each in enumerate(devices) if False not in self.verdicts(request, each)]
+        return [
+            index for index, each in enumerate(devices) if False not in self.verdicts(request, each)
+        ]
 
     def assumptions(self, reference: ClaimReference) -> Iterator[str]:
         """Yield what is assumed, and not evaluated, about a claim or template."""
         if nested_object(self.claims.get(reference, FrozenMap()), "devices").get("constraints"):
             yield "device constraints are satisfied"
-        for request in (each for ways in self.requests(reference) for each in ways):
-            for device in (each for some in self.by_node.values() for each in some):
+        for request in (each for alternatives in self.requests(reference) for each in alternatives):
+            for device in (each for node_devices in self.by_node.values() for each in node_devices):
                 verdicts = list(self.verdicts(request, device))
                 if False in verdicts:
                     continue
@@ -139,9 +141,11 @@ def index_dra_objects(objects: Iterable[Any]) -> DraIndex:
         driver, generation = spec["driver"], spec["pool"].get("generation") or 0
         if newest.setdefault((driver, spec["pool"]["name"]), generation) == generation:
             for _, fields in enumerate_list_field(spec, "devices"):
-                where = fields if spec.get("perDeviceNodeSelection") else spec
-                node = string_field(where, "nodeName")
-                by_node.setdefault(node, []).append(Device(driver, fields, None if node else where))
+                node_selection = fields if spec.get("perDeviceNodeSelection") else spec
+                node = string_field(node_selection, "nodeName")
+                by_node.setdefault(node, []).append(
+                    Device(driver, fields, None if node else node_selection)
+                )
     return DraIndex(claims, classes, by_node)
 
 
@@ -160,7 +164,9 @@ def pre_filter_dynamic_resources(
     for kind, key in references:
         if (kind, key) not in devices.claims:
             return unresolvable_rejection(f'{kind.lower()} "{key.partition("/")[2]}" not found')
-        for request in (each for ways in devices.requests((kind, key)) for each in ways):
+        for request in (
+            each for alternatives in devices.requests((kind, key)) for each in alternatives
+        ):
             if request["deviceClassName"] not in devices.classes:
                 return unresolvable_rejection(
                     f"device class {request['deviceClassName']} does not exist"
@@ -181,32 +187,42 @@ def _is_node_local_claim(devices: DraIndex, reference: ClaimReference) -> bool:
     """Return whether a claim has a request that no network-attached device suits."""
     attached = devices.by_node.get("", ())
     requests = devices.requests(reference)
-    return not all(any(devices.suitable(way, attached) for way in ways) for ways in requests)
+    return not all(
+        any(devices.suitable(alternative, attached) for alternative in alternatives)
+        for alternatives in requests
+    )
 
 
 def filter_dynamic_resources(
     pod: Pod, info: Any, state: tuple[DraIndex, set[str]]
 ) -> Refusal | None:
     """Filter: reject a node that lacks free devices for the pod's claims."""
-    devices, holding = state
-    if holding - {info.name}:
+    devices, holding_nodes = state
+    if holding_nodes - {info.name}:
         return CLAIM_UNAVAILABLE_ON_NODE
-    present, shared = devices.on(info.node), set[ClaimReference]()
+    node_devices, counted_claims = devices.on(info.node), set[ClaimReference]()
     taken: dict[int, list[int]] = {}
     for each in (*info.pods, pod):
         for reference in pod_claim_references(each):
-            if reference in shared:
+            if reference in counted_claims:
                 continue
             if reference[0] == ResourceClaim.kind:
-                shared.add(reference)
-            for ways in devices.requests(reference):
-                if any(_allocate_request(devices, way, present, taken) for way in ways):
+                counted_claims.add(reference)
+            for alternatives in devices.requests(reference):
+                if any(
+                    _allocate_request(devices, alternative, node_devices, taken)
+                    for alternative in alternatives
+                ):
                     continue
                 if each is pod:
                     return CANNOT_ALLOCATE_CLAIMS
                 # Some devices of a running pod have disappeared. It keeps the others.
-                left = [at for way in ways for at in devices.suitable(way, present)]
-                taken.update({at: [at] for at in left if at not in taken})
+                surviving = [
+                    index
+                    for alternative in alternatives
+                    for index in devices.suitable(alternative, node_devices)
+                ]
+                taken.update({index: [index] for index in surviving if index not in taken})
     return None
 
 
@@ -235,17 +251,20 @@ def _allocate_request(
 
 
 def _augment_matching(suitable: list[int], taken: dict[int, list[int]]) -> bool:
-    """Take one of the suitable devices, moving holders to other devices if necessary."""
+    """Take one of the suitable devices, moving holders to other devices if necessary.
+
+    This is a breadth-first search for an augmenting path in a bipartite matching.
+    """
     reached_from: dict[int, int | None] = dict.fromkeys(suitable)
     queue = list(suitable)
-    for at in queue:
-        if at not in taken:
-            while (previous := reached_from[at]) is not None:
-                taken[at], at = taken[previous], previous
-            taken[at] = suitable
+    for index in queue:
+        if index not in taken:
+            while (previous := reached_from[index]) is not None:
+                taken[index], index = taken[previous], previous
+            taken[index] = suitable
             return True
-        for other in taken[at]:
+        for other in taken[index]:
             if other not in reached_from:
-                reached_from[other] = at
+                reached_from[other] = index
                 queue.append(other)
     return False

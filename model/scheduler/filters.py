@@ -124,7 +124,7 @@ def insufficient_message(name: str) -> str:
 
 def sort_resource_names(names: Iterable[str]) -> list[str]:
     """Sort resource names in the scheduler's order: built-in resources first, then the rest."""
-    first = ("pods", "cpu", "memory", "ephemeral-storage")
+    built_in = ("pods", "cpu", "memory", "ephemeral-storage")
     return sorted(
-        names, key=lambda name: (first.index(name) if name in first else len(first), name)
+        names, key=lambda name: (built_in.index(name) if name in built_in else len(built_in), name)
     )

@@ -126,14 +126,14 @@ def observe_pod_event(memory: SchedulerMemory, event: WatchEvent) -> SchedulerMe
     if event.kind != Pod.kind:
         return memory
     pod: Pod = event.obj
-    is_over = event.type == "DELETED" or pod.spec.node_name or is_terminal(pod)
+    needs_no_node = event.type == "DELETED" or pod.spec.node_name or is_terminal(pod)
     old = event.old
-    if is_over or old is None or old.metadata.uid != pod.metadata.uid:
+    if needs_no_node or old is None or old.metadata.uid != pod.metadata.uid:
         if event.key in memory.failed:
             memory = evolve(memory, failed=memory.failed.discard(event.key))
     elif old.status.nominated_node_name == pod.status.nominated_node_name == "":
         return memory
-    nominated_node = "" if is_over else pod.status.nominated_node_name
+    nominated_node = "" if needs_no_node else pod.status.nominated_node_name
     return nominate(
         memory, event.key, pod, nominated_node if is_responsible_for_pod(memory, pod) else ""
     )

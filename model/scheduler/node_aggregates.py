@@ -30,23 +30,27 @@ CACHED_SCORES_PER_NODE = 20
 def sum_over_nodes(
     of_node: Callable[[Q, NodeInfo], Iterable[tuple[K, int]]], question: Q, nodes: Nodes
 ) -> Mapping[K, int]:
-    """Sum by key the pairs that ``of_node`` returns for each node; unordered, and without zeros."""
-    last = _last_sums_memo(of_node, question)
-    before, sums = last[0]
+    """Sum by key the pairs that ``of_node(question, node)`` returns for each node.
+
+    ``question`` is the hashable argument of the query, under which the sums are cached. The result
+    is unordered and has no zeros.
+    """
+    memo = _last_sums_memo(of_node, question)
+    before, sums = memo[0]
     if before is nodes:
         return sums
-    gone, new = diff_nodes(before, nodes)
-    if len(gone) + len(new) >= len(nodes):
-        gone, new, sums = (), nodes, {}
-    changes = [(key, -number) for info in gone for key, number in of_node(question, info)]
+    removed, new = diff_nodes(before, nodes)
+    if len(removed) + len(new) >= len(nodes):
+        removed, new, sums = (), nodes, {}
+    changes = [(key, -amount) for info in removed for key, amount in of_node(question, info)]
     changes += [pair for info in new for pair in of_node(question, info)]
     if changes:
         sums = dict(sums)
-        for key, number in changes:
-            total = sums.pop(key, 0) + number
+        for key, amount in changes:
+            total = sums.pop(key, 0) + amount
             if total:
                 sums[key] = total
-    last[0] = nodes, sums
+    memo[0] = nodes, sums
     return sums
 
 
@@ -65,12 +69,12 @@ def cached_node_scores(
     """
     if len(nodes) < MIN_NODES_FOR_CACHING:
         return of_nodes(question, nodes)
-    known = _score_cache(of_nodes, question)
-    if len(known) > CACHED_SCORES_PER_NODE * len(nodes):
-        known.clear()
-    new = [info for info in nodes if id(info) not in known]
-    known.update(zip(map(id, new), zip(of_nodes(question, new), new, strict=True), strict=True))
-    return [known[id(info)][0] for info in nodes]
+    scores = _score_cache(of_nodes, question)
+    if len(scores) > CACHED_SCORES_PER_NODE * len(nodes):
+        scores.clear()
+    new = [info for info in nodes if id(info) not in scores]
+    scores.update(zip(map(id, new), zip(of_nodes(question, new), new, strict=True), strict=True))
+    return [scores[id(info)][0] for info in nodes]
 
 
 @lru_cache(maxsize=128)
@@ -82,8 +86,8 @@ def _score_cache(of_nodes: Hashable, question: Hashable) -> dict[int, tuple[int,
 def diff_nodes(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
     """Return the (removed, added) nodes that turn ``before`` into ``now``."""
     if len(before) == len(now):
-        places = list(compress(range(len(now)), map(is_not, before, now)))
-        return tuple([before[at] for at in places]), tuple([now[at] for at in places])
+        changed = list(compress(range(len(now)), map(is_not, before, now)))
+        return tuple([before[index] for index in changed]), tuple([now[index] for index in changed])
     before_ids, now_ids = set(map(id, before)), set(map(id, now))
-    gone = tuple([info for info in before if id(info) not in now_ids])
-    return gone, tuple([info for info in now if id(info) not in before_ids])
+    removed = tuple([info for info in before if id(info) not in now_ids])
+    return removed, tuple([info for info in now if id(info) not in before_ids])

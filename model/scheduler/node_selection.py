@@ -46,6 +46,7 @@ class ScheduleResult:
 
 def num_feasible_nodes_to_find(nodes: int, percentage: int) -> int:
     """Return the number of feasible nodes at which the search stops, for this cluster size."""
+    # As upstream, the adaptive percentage is 50, less 1 per 125 nodes, and at least 5.
     return max(MIN_FEASIBLE_NODES_TO_FIND, nodes * (percentage or max(5, 50 - nodes // 125)) // 100)
 
 

@@ -2,8 +2,8 @@
 
 Models ``apis/config/v1/default_plugins.go``, with one entry per plugin, configured from the
 profile's arguments. The lambdas look up their function at call time, so that a defect can replace
-it. PrioritySort is ``queue.pop_next_pod``. DefaultPreemption calls the other plugins, so the
-scheduler itself supplies its PostFilter (``preemption_executor.py``).
+it. PrioritySort is ``queue.pop``. DefaultPreemption calls the other plugins, so the scheduler
+itself supplies its PostFilter (``preemption_executor.py``).
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ def default_binder(view: View, pod: Pod, node: str) -> BindingStep:
 
 def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
     """Return the default plugins of the current release."""
-    defaults = args.default_constraints
-    rows = (
+    default_constraints = args.default_constraints
+    plugins = (
         Plugin(
             "SchedulingGates",
             pre_enqueue=lambda pod: (
@@ -129,11 +129,11 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         Plugin(
             "PodTopologySpread",
             pre_filter=lambda pod, snapshot: spread.pre_filter_topology_spread(
-                pod, snapshot, defaults
+                pod, snapshot, default_constraints
             ),
             filter=lambda *inputs: spread.filter_pod_topology_spread(*inputs),
             score=lambda pod, nodes, snapshot: spread.pod_topology_spread_scores(
-                pod, nodes, snapshot, defaults
+                pod, nodes, snapshot, default_constraints
             ),
             normalize=lambda raw: spread.normalize_spread_scores(raw),
             weight=2,
@@ -169,4 +169,4 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         ),
         Plugin("DefaultBinder", bind=lambda *inputs: default_binder(*inputs)),
     )
-    return tuple(evolve(each, is_local=each.name not in CROSS_NODE_PLUGINS) for each in rows)
+    return tuple(evolve(each, is_local=each.name not in CROSS_NODE_PLUGINS) for each in plugins)

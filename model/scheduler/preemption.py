@@ -94,17 +94,17 @@ class PreemptionEvaluator:
         fit without them, because they may never be scheduled there
         (``RunFilterPluginsWithNominatedPods``).
         """
-        expected = [
+        nominated_here = [
             each
             for each in self.nominated
             if each.status.nominated_node_name == info.name
             and each.metadata.uid != self.pod.metadata.uid
             and each.spec.priority >= self.pod.spec.priority
         ]
-        for node_info in (with_pods(info, expected), info) if expected else (info,):
+        for node_info in (with_pods(info, nominated_here), info) if nominated_here else (info,):
             snapshot = (
                 with_node(self.snapshot, node_info)
-                if expected or self._looks_around
+                if nominated_here or self._has_cross_node_state
                 else self.snapshot
             )
             result = run_filter_plugins(
@@ -115,7 +115,7 @@ class PreemptionEvaluator:
         return result
 
     @cached_property
-    def _looks_around(self) -> bool:
+    def _has_cross_node_state(self) -> bool:
         """Whether removing pods from a node could change the PreFilter state."""
         return not all(
             row[0].is_local for row in run_pre_filter_plugins(self.profile, self.pod, self.snapshot)
@@ -170,8 +170,9 @@ PREEMPTED_CONDITION = Condition(
 
 
 def is_terminating_by_preemption(pod: Pod, whyever: bool) -> bool:
-    """Return whether the pod is terminating due to preemption or, with ``whyever``, for any
-    reason.
+    """Return whether the pod is terminating due to preemption.
+
+    With ``whyever``, a pod that is terminating for any reason counts, as in Kubernetes 1.20.
     """
     if pod.metadata.deletion_timestamp is None:
         return False

@@ -49,8 +49,10 @@ from wavetank.model.scheduler.unschedulable import patch_pod_status, with_pod_co
 def nominated_pods(view: View, memory: SchedulerMemory) -> tuple[Pod, ...]:
     """Return the nominated pods, each with ``nominatedNodeName`` set in its status."""
     pods = view.cache(Pod)
-    found = ((pods[key].obj, each.node_name) for key, each in memory.nominated.items())
-    return tuple(evolve(pod, status=_with_nominated_node(pod.status, node)) for pod, node in found)
+    nominations = ((pods[key].obj, each.node_name) for key, each in memory.nominated.items())
+    return tuple(
+        evolve(pod, status=_with_nominated_node(pod.status, node)) for pod, node in nominations
+    )
 
 
 def _with_nominated_node(status: PodStatus, node_name: str) -> PodStatus:

@@ -51,13 +51,17 @@ class Profile:
     @property
     def filters(self) -> tuple[tuple[str, FilterFunction], ...]:
         """Each filter's name and a standalone function of (pod, node, snapshot) that runs it."""
-        return tuple((each.name, partial(self._alone, each)) for each, _ in self.at["filter"])
+        return tuple(
+            (each.name, partial(self._run_single_filter, each)) for each, _ in self.at["filter"]
+        )
 
-    def _alone(
+    def _run_single_filter(
         self, plugin: Plugin, pod: Pod, info: NodeInfo, snapshot: Snapshot
     ) -> Refusal | None:
-        rows = [row for row in run_pre_filter_plugins(self, pod, snapshot) if row[0] is plugin]
-        return run_filter_plugins(rows, pod, info)[1]
+        active = [
+            entry for entry in run_pre_filter_plugins(self, pod, snapshot) if entry[0] is plugin
+        ]
+        return run_filter_plugins(active, pod, info)[1]
 
     def refuses(self, pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
         """Return the first filter's rejection of the node, or None if the pod fits."""
@@ -89,14 +93,14 @@ class Profile:
 @memoize_last_call
 def run_pre_filter_plugins(profile: Profile, pod: Pod, snapshot: Snapshot) -> ActiveFilters:
     """Run PreFilter. If a plugin rejects the pod, that rejection applies to every node."""
-    rows = []
+    active = []
     for plugin, check in profile.at["filter"]:
         state = snapshot if plugin.pre_filter is None else plugin.pre_filter(pod, snapshot)
         if isinstance(state, Refusal):
             return [(plugin, lambda pod, info, refusal: refusal, evolve(state, of_the_pod=True))]
         if state is not None:
-            rows.append((plugin, check, state))
-    return rows
+            active.append((plugin, check, state))
+    return active
 
 
 def run_filter_plugins(rows: ActiveFilters, pod: Pod, info: NodeInfo) -> tuple[str, Refusal | None]:
@@ -117,37 +121,40 @@ def build_profile(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
     """
     if config.scoring_strategy == "RequestedToCapacityRatio" and not config.shape:
         raise ValueError("the scoring strategy RequestedToCapacityRatio requires a shape")
-    *stock, binder = (default_plugins_1_20 if config.release == "1.20" else default_plugins)(config)
-    rows = {each.name: each for each in (*stock, *own, binder)}
+    *defaults, binder = (default_plugins_1_20 if config.release == "1.20" else default_plugins)(
+        config
+    )
+    by_name = {each.name: each for each in (*defaults, *own, binder)}
     for entry in (*config.disabled, *config.weights):
         point, _, name = entry.rpartition("/")
         if point not in ("", *EXTENSION_POINTS):
             raise ValueError(
                 f"unknown extension point {point!r}; choose from: {', '.join(EXTENSION_POINTS)}"
             )
-        if name not in rows and entry != f"{point}/*":
+        if name not in by_name and entry != f"{point}/*":
             raise ValueError(
-                f"unknown plugin {name!r}{did_you_mean(name, rows)}; choose from: {', '.join(rows)}"
+                f"unknown plugin {name!r}{did_you_mean(name, by_name)}; "
+                f"choose from: {', '.join(by_name)}"
             )
     plugins = {
         name: evolve(each, weight=config.weights.get(name, each.weight))
-        for name, each in rows.items()
+        for name, each in by_name.items()
     }
 
-    def is_on(point: str, name: str) -> bool:
+    def is_enabled(point: str, name: str) -> bool:
         return {name, f"{point}/{name}", f"{point}/*"}.isdisjoint(config.disabled)
 
-    at = {
+    by_point = {
         point: tuple(
             (each, getattr(each, point))
             for name, each in plugins.items()
-            if getattr(each, point) is not None and is_on(point, name)
+            if getattr(each, point) is not None and is_enabled(point, name)
         )
         for point in EXTENSION_POINTS
     }
-    if not at["bind"]:
+    if not by_point["bind"]:
         raise ValueError(f"profile {config.scheduler_name}: at least one bind plugin is required")
-    return Profile(config, plugins, at, is_on("post_filter", PREEMPTION))
+    return Profile(config, plugins, by_point, is_enabled("post_filter", PREEMPTION))
 
 
 DEFAULT_PROFILE = build_profile(ProfileConfig())

@@ -38,7 +38,10 @@ MAX_UNSCHEDULABLE_SECONDS = 300
 def profiles_by_name(
     config: SchedulerConfig, own: IdentityKey[tuple[Plugin, ...]]
 ) -> Mapping[str, Profile]:
-    """Return a scheduler's profiles by name. Raise ``ValueError`` as :func:`build_profile` does."""
+    """Return a scheduler's profiles by name, built with the custom plugins ``own``.
+
+    Raise ``ValueError`` as :func:`build_profile` does.
+    """
     return {each.scheduler_name: build_profile(each, own.it) for each in config.profiles}
 
 
@@ -82,12 +85,12 @@ def pop_next_pod(memory: SchedulerMemory, view: View, keys: Sequence[Hashable]) 
     """Pick the next pod: active before backoff, then by priority, then FIFO (``PrioritySort``)."""
     pods = view.cache(Pod).objects
 
-    def place(key: Hashable) -> tuple[int, int]:
+    def sort_key(key: Hashable) -> tuple[int, int]:
         cached = pods.get(str(key))
-        left = remaining_backoff_seconds(memory, str(key), view.now)
-        return left, 0 if cached is None else -cached.obj.spec.priority
+        backoff = remaining_backoff_seconds(memory, str(key), view.now)
+        return backoff, 0 if cached is None else -cached.obj.spec.priority
 
-    return min(keys, key=place)
+    return min(keys, key=sort_key)
 
 
 def keys_for_pod_event(view: View, event: WatchEvent) -> tuple[str, ...]:
@@ -168,5 +171,5 @@ def pod_queue_state(process: Process, view: View, pod: Pod) -> str:
         return "backoff" if remaining_backoff_seconds(memory, key, view.now) else "active"
     if key not in memory.failed:
         return ""
-    is_moved = (memory.failed[key].until, key) in process.later
-    return "backoff" if is_moved else "unschedulable"
+    is_due_after_backoff = (memory.failed[key].until, key) in process.later
+    return "backoff" if is_due_after_backoff else "unschedulable"

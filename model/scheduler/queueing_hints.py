@@ -36,8 +36,8 @@ def old_and_new_objects(event: WatchEvent, kind: str) -> tuple[Any, Any]:
 
 
 def _has_field_changed(event: WatchEvent, kind: str, part: Callable[[Any], object]) -> bool:
-    was, now = (each and part(each) for each in old_and_new_objects(event, kind))
-    return bool(was != now)
+    old, new = (each and part(each) for each in old_and_new_objects(event, kind))
+    return bool(old != new)
 
 
 def _is_node_added(event: WatchEvent) -> bool:
@@ -47,8 +47,8 @@ def _is_node_added(event: WatchEvent) -> bool:
 def _pod_placement(pod: Pod | None) -> tuple[str, ...] | None:
     if pod is None or is_terminal(pod):
         return None
-    where = pod.spec.node_name, pod.status.nominated_node_name
-    return (pod.metadata.uid, *where) if any(where) else None
+    node_names = pod.spec.node_name, pod.status.nominated_node_name
+    return (pod.metadata.uid, *node_names) if any(node_names) else None
 
 
 def does_pod_free_resources(pod: Pod, event: WatchEvent) -> bool:
@@ -76,8 +76,8 @@ def node_filter_hint(pod: Pod, event: WatchEvent, refuses: Callable[..., Any], s
 def node_ports_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a node is added, or a pod with a conflicting host port leaves."""
     if does_pod_free_resources(pod, event):
-        beside = NodeInfo(Node(pod.metadata), (event.old,))
-        return filter_node_ports(pod, beside, host_ports(pod)) is not None
+        node_with_old_pod = NodeInfo(Node(pod.metadata), (event.old,))
+        return filter_node_ports(pod, node_with_old_pod, host_ports(pod)) is not None
     return _is_node_added(event)
 
 
@@ -106,8 +106,9 @@ def _has_less_of_any_resource(one: Any, other: Any, wanted: list[tuple[str, int]
 def _has_matching_pod_changed(
     pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[bool]]
 ) -> bool:
-    """Return whether a pod that matches ``concerns`` is bound, leaves, or changes how it
-    matches.
+    """Return whether a matching pod is bound, leaves, or changes how it matches.
+
+    ``match_results(other)`` returns, for each selector, whether it matches the other pod.
     """
 
     def counted(other: Pod) -> list[bool] | None:
@@ -169,7 +170,7 @@ def topology_spread_hint(pod: Pod, event: WatchEvent) -> bool:
 def volume_topology_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a storage object or a node's labels changed."""
     return event.kind in STORAGE_KINDS or _has_field_changed(
-        event, Node.kind, lambda it: it.metadata.labels
+        event, Node.kind, lambda node: node.metadata.labels
     )
 
 
@@ -182,5 +183,5 @@ def volume_availability_hint(pod: Pod, event: WatchEvent) -> bool:
 
 def dynamic_resources_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a DRA object or a node's labels changed, or a pod left."""
-    has_new_labels = _has_field_changed(event, Node.kind, lambda it: it.metadata.labels)
+    has_new_labels = _has_field_changed(event, Node.kind, lambda node: node.metadata.labels)
     return event.kind in DRA_KINDS or has_new_labels or does_pod_free_resources(pod, event)

@@ -37,8 +37,8 @@ def format_fit_error(refusals: Mapping[str, Refusal]) -> str:
     counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
     if not refusals:
         return "no nodes available to schedule pods"
-    is_counted = not next(iter(refusals.values())).of_the_pod
-    words = sorted(
-        f"{count} {reason}" if is_counted else reason for reason, count in counts.items()
+    shows_counts = not next(iter(refusals.values())).of_the_pod
+    parts = sorted(
+        f"{count} {reason}" if shows_counts else reason for reason, count in counts.items()
     )
-    return f"0/{len(refusals)} nodes are available: {', '.join(words)}."
+    return f"0/{len(refusals)} nodes are available: {', '.join(parts)}."

@@ -64,8 +64,8 @@ def filter_inter_pod_affinity_1_20(
     refusal = filter_inter_pod_affinity(pod, info, counts)
     if refusal is None:
         return None
-    first = "node(s) didn't match pod affinity/anti-affinity"
-    return evolve(refusal, reasons=(first, *refusal.reasons))
+    generic_reason = "node(s) didn't match pod affinity/anti-affinity"
+    return evolve(refusal, reasons=(generic_reason, *refusal.reasons))
 
 
 def filter_node_resources_fit_1_20(
@@ -114,10 +114,11 @@ def _scoring_requests_1_20(pod: Pod) -> dict[str, int]:
     (``Value``).
     """
     overhead = pod.spec.overhead
-    counted = dict(incoming_pod_scoring_requests(pod))
+    requests = dict(incoming_pod_scoring_requests(pod))
     if "cpu" in overhead:
-        counted["cpu"] += -(-overhead["cpu"] // 1000) - overhead["cpu"]
-    return counted
+        # Replace the overhead in millicores with its value in cores, rounded up.
+        requests["cpu"] += -(-overhead["cpu"] // 1000) - overhead["cpu"]
+    return requests
 
 
 def prefer_avoid_pods_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:

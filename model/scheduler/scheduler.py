@@ -117,8 +117,8 @@ def build_scheduler(
     """
     start = SchedulerMemory(plugins=plugins, tells=tells)
 
-    def configured(state: Any) -> SchedulerMemory:
-        if not state.schedulers[number:]:
+    def configured(cluster_config: Any) -> SchedulerMemory:
+        if not cluster_config.schedulers[number:]:
             if number:
                 raise ValueError(
                     f"{SCHEDULER_PROCESS_NAMES[number]} requires at "
@@ -126,24 +126,24 @@ def build_scheduler(
                 )
             return start
         # fail early on an invalid configuration
-        queue.profiles_by_name(state.schedulers[number], IdentityKey(plugins))
-        config = state.schedulers[number]
+        queue.profiles_by_name(cluster_config.schedulers[number], IdentityKey(plugins))
+        config = cluster_config.schedulers[number]
         return evolve(start, config=config, tells=tells or config.reports_failures)
 
     return Controller(
         name=SCHEDULER_PROCESS_NAMES[number],
         watches=("Pod", "Node"),
         reconcile=schedule_one,
-        keys=lambda *seen: queue.keys_for_pod_event(*seen),
+        keys=lambda *inputs: queue.keys_for_pod_event(*inputs),
         start=start,
-        observe=lambda *seen: observe_pod_event(*seen),
+        observe=lambda *inputs: observe_pod_event(*inputs),
         may_watch=(
             *("PodDisruptionBudget", "PersistentVolumeClaim", "PersistentVolume", "StorageClass"),
             *("CSINode", "Namespace", *DEFAULT_SPREAD_KINDS, *DRA_KINDS),
         ),
         configured=configured,
-        wakes=lambda *seen: queue.pods_to_requeue(*seen),
-        pop=lambda *seen: queue.pop_next_pod(*seen),
+        wakes=lambda *inputs: queue.pods_to_requeue(*inputs),
+        pop=lambda *inputs: queue.pop_next_pod(*inputs),
     )
 
 

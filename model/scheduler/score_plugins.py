@@ -77,15 +77,20 @@ def image_locality_scores(
 ) -> list[int] | None:
     """Score nodes by the size of the pod's images they have, discounting images on few nodes."""
     node_counts = sum_over_nodes(_images_on_node, None, snapshot.nodes)
-    wanted = [normalized_image_name(container.image) for container in containers]
+    image_names = [normalized_image_name(container.image) for container in containers]
     shares = [
-        (name, node_counts[name] / len(snapshot.nodes)) for name in wanted if name in node_counts
+        (name, node_counts[name] / len(snapshot.nodes))
+        for name in image_names
+        if name in node_counts
     ]
     if not shares:
         return None
-    least, most = SMALLEST_IMAGE, LARGEST_IMAGE * len(wanted)
+    min_size, max_size = SMALLEST_IMAGE, LARGEST_IMAGE * len(image_names)
     sizes = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
-    return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in sizes]
+    return [
+        MAX_NODE_SCORE * (min(max(e, min_size), max_size) - min_size) // (max_size - min_size)
+        for e in sizes
+    ]
 
 
 def _images_on_node(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
@@ -106,24 +111,25 @@ def resource_allocation_scores(
     )
 
 
-def _compute_allocation_scores(
-    question: ResourceScoreQuery, nodes: Sequence[NodeInfo]
-) -> list[int]:
-    wanted, args = question
-    rows = usage_per_node(nodes, args.resources, wanted, counted=True)
+def _compute_allocation_scores(query: ResourceScoreQuery, nodes: Sequence[NodeInfo]) -> list[int]:
+    requests, args = query
+    usages = usage_per_node(nodes, args.resources, requests, counted=True)
     weights = tuple(args.resources.values())
-    return [_node_allocation_score(row, weights, args.scoring_strategy, args.shape) for row in rows]
+    return [
+        _node_allocation_score(usage, weights, args.scoring_strategy, args.shape)
+        for usage in usages
+    ]
 
 
 @lru_cache(maxsize=16384)
 def _node_allocation_score(
-    row: NodeUsage, weights: tuple[int, ...], strategy: str, shape: NodeUsage
+    usage: NodeUsage, weights: tuple[int, ...], strategy: str, shape: NodeUsage
 ) -> int:
     """Return the weighted mean score over the resources that the node has."""
     is_shaped = strategy == "RequestedToCapacityRatio"
     formula = least_allocated_score if strategy == "LeastAllocated" else most_allocated_score
     total = total_weight = 0
-    for index, (used, capacity) in enumerate(row):
+    for index, (used, capacity) in enumerate(usage):
         if not capacity:
             continue
         score = (
@@ -148,19 +154,19 @@ def balanced_allocation_scores(
     return cached_node_scores(_compute_balance_scores, (wanted, args), nodes)
 
 
-def _compute_balance_scores(question: ResourceScoreQuery, nodes: Sequence[NodeInfo]) -> list[int]:
-    wanted, args = question
+def _compute_balance_scores(query: ResourceScoreQuery, nodes: Sequence[NodeInfo]) -> list[int]:
+    requests, args = query
     return list(
         map(
             _node_balance_score,
-            usage_per_node(nodes, args.balanced_resources, wanted, counted=False),
+            usage_per_node(nodes, args.balanced_resources, requests, counted=False),
         )
     )
 
 
 @lru_cache(maxsize=16384)
-def _node_balance_score(row: NodeUsage) -> int:
-    return balanced_resource_score(row)
+def _node_balance_score(usage: NodeUsage) -> int:
+    return balanced_resource_score(usage)
 
 
 def usage_per_node(
@@ -174,12 +180,12 @@ def usage_per_node(
     columns = []
     for name in names:
         amount = more.get(name, 0)
-        matters = amount or name in ("cpu", "memory", "ephemeral-storage")
+        is_scored = amount or name in ("cpu", "memory", "ephemeral-storage")
         columns.append(
             [
                 (
                     (info.counted if counted else info.requested).get(name, 0) + amount,
-                    info.node.status.allocatable.get(name, 0) if matters else 0,
+                    info.node.status.allocatable.get(name, 0) if is_scored else 0,
                 )
                 for info in nodes
             ]

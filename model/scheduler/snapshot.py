@@ -109,11 +109,11 @@ def _non_zero_requests(
 def _with_default_requests(
     containers: IdentityKey[tuple[Container, ...]], defaults: FrozenMap[str, int]
 ) -> IdentityKey[tuple[Container, ...]]:
-    def counted(container: Container) -> Container:
+    def with_defaults(container: Container) -> Container:
         requests = FrozenMap({**defaults, **container.requests})
         return evolve(container, resources=evolve(container.resources, requests=requests))
 
-    return IdentityKey(tuple(map(counted, containers.it)))
+    return IdentityKey(tuple(map(with_defaults, containers.it)))
 
 
 def existing_pod_scoring_requests(pod: Pod) -> FrozenMap[str, int]:
@@ -233,8 +233,12 @@ class Snapshot:
 
     def named(self, name: str) -> NodeInfo | None:
         """Return the node with this name, or None."""
-        at = bisect_left(self.nodes, name, key=_NODE_NAME_GETTER)
-        return self.nodes[at] if at < len(self.nodes) and self.nodes[at].name == name else None
+        index = bisect_left(self.nodes, name, key=_NODE_NAME_GETTER)
+        return (
+            self.nodes[index]
+            if index < len(self.nodes) and self.nodes[index].name == name
+            else None
+        )
 
 
 def take_snapshot(
@@ -307,9 +311,9 @@ def with_nodes(snapshot: Snapshot, changed: Mapping[str, NodeInfo | None]) -> Sn
     """Return the snapshot with these nodes added, replaced or (for None) removed."""
     nodes = list(snapshot.nodes)
     for name, info in changed.items():
-        at = bisect_left(nodes, name, key=_NODE_NAME_GETTER)
-        exists = at < len(nodes) and nodes[at].name == name
-        nodes[at : at + exists] = () if info is None else (info,)
+        index = bisect_left(nodes, name, key=_NODE_NAME_GETTER)
+        exists = index < len(nodes) and nodes[index].name == name
+        nodes[index : index + exists] = () if info is None else (info,)
     has_affinity = snapshot.has_affinity or any(
         map(_has_pods_with_affinity, filter(None, changed.values()))
     )
@@ -335,10 +339,10 @@ def with_only_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
 
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """Return the NodeInfo with these pods added."""
-    more = tuple(pods)
-    requested = _sum_resources(info.requested, map(pod_requests, more))
-    counted = _sum_resources(info.counted, map(existing_pod_scoring_requests, more))
-    return NodeInfo(info.node, (*info.pods, *more), requested, counted)
+    added = tuple(pods)
+    requested = _sum_resources(info.requested, map(pod_requests, added))
+    counted = _sum_resources(info.counted, map(existing_pod_scoring_requests, added))
+    return NodeInfo(info.node, (*info.pods, *added), requested, counted)
 
 
 def _sum_resources(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:

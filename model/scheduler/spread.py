@@ -64,10 +64,11 @@ def pod_spread_constraints(
     selectors of its Services and its controller. An empty selector matches no pods or, with
     ``empty_is_all`` as in old releases, all pods.
     """
-    own, labels = pod.spec.topology_spread_constraints, pod.metadata.labels
-    if own:
+    declared, labels = pod.spec.topology_spread_constraints, pod.metadata.labels
+    if declared:
         pairs = (
-            (c, merge_label_keys(c.label_selector, c.match_label_keys, "In", labels)) for c in own
+            (c, merge_label_keys(c.label_selector, c.match_label_keys, "In", labels))
+            for c in declared
         )
         return tuple(
             evolve(
@@ -142,14 +143,16 @@ def _node_eligibility(
 
 
 def _eligible_domain_count(
-    over: _NodeEligibility, info: NodeInfo, number: int = 1
+    eligibility: _NodeEligibility, info: NodeInfo, number: int = 1
 ) -> Iterable[tuple[str, int]]:
     """Return the node's domain paired with ``number``, or nothing if the node is not eligible."""
-    labels, tolerations = info.node.metadata.labels, over.tolerations
-    if not over.needed <= labels.keys():
+    labels, tolerations = info.node.metadata.labels, eligibility.tolerations
+    if not eligibility.needed <= labels.keys():
         return ()
-    if (over.node_selector or over.required is not None) and not node_affinity_matches(
-        over.node_selector, over.required, labels, info.name
+    if (
+        eligibility.node_selector or eligibility.required is not None
+    ) and not node_affinity_matches(
+        eligibility.node_selector, eligibility.required, labels, info.name
     ):
         return ()
     if (
@@ -157,15 +160,15 @@ def _eligible_domain_count(
         and find_untolerated_taint(info.node.spec.taints, tolerations) is not None
     ):
         return ()
-    return ((labels.get(over.key, ""), number),)
+    return ((labels.get(eligibility.key, ""), number),)
 
 
 def _domain_count_for_node(
     query: tuple[_NodeEligibility, str, LabelSelector | None], info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
-    over, namespace, selector = query
-    number = _count_matching_pods(namespace, selector, info)
-    return _eligible_domain_count(over, info, number) if number else ()
+    eligibility, namespace, selector = query
+    count = _count_matching_pods(namespace, selector, info)
+    return _eligible_domain_count(eligibility, info, count) if count else ()
 
 
 def _count_matching_pods(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> int:
@@ -209,10 +212,13 @@ def pre_filter_topology_spread(
 
 
 def _count_pods_in_eligible_domains(
-    over: _NodeEligibility, namespace: str, selector: LabelSelector | None, snapshot: Snapshot
+    eligibility: _NodeEligibility,
+    namespace: str,
+    selector: LabelSelector | None,
+    snapshot: Snapshot,
 ) -> dict[str, int]:
-    eligible = sum_over_nodes(_eligible_domain_count, over, snapshot.nodes)
-    any_node = _NodeEligibility(over.key, frozenset(), FrozenMap(), None, None)
+    eligible = sum_over_nodes(_eligible_domain_count, eligibility, snapshot.nodes)
+    any_node = _NodeEligibility(eligibility.key, frozenset(), FrozenMap(), None, None)
     pods = sum_over_nodes(_domain_count_for_node, (any_node, namespace, selector), snapshot.nodes)
     return {domain: count for domain, count in pods.items() if domain in eligible}
 
@@ -222,10 +228,10 @@ def filter_pod_topology_spread(
 ) -> Refusal | None:
     """Filter: reject a node whose domain would exceed a constraint's maxSkew with the pod."""
     labels = info.node.metadata.labels
-    for key, pods, most in state:
+    for key, pods, max_count in state:
         if key not in labels:
             return MISSING_TOPOLOGY_LABEL
-        if pods.get(labels[key], 0) > most:
+        if pods.get(labels[key], 0) > max_count:
             return SPREAD_CONSTRAINTS_MISMATCH
     return None
 
@@ -262,6 +268,7 @@ def raw_spread_scores(
             )
             domains = len({labels[index].get(key) for index in scored})
             counts = [pods.get(labels[index][key], 0) for index in with_key]
+        # Upstream's ``topologyNormalizingWeight``.
         weight = log(domains + 2)
         for index, count in zip(with_key, counts, strict=True):
             raw[index] += count * weight + (spread.max_skew - 1)
@@ -284,5 +291,7 @@ def normalize_spread_scores(raw: Sequence[int]) -> list[int]:
     scored = [each for each in raw if each >= 0]
     if not any(scored):
         return [0 if each < 0 else MAX_NODE_SCORE for each in raw]
-    least, most = min(scored), max(scored)
-    return [0 if each < 0 else MAX_NODE_SCORE * (most + least - each) // most for each in raw]
+    lowest, highest = min(scored), max(scored)
+    return [
+        0 if each < 0 else MAX_NODE_SCORE * (highest + lowest - each) // highest for each in raw
+    ]

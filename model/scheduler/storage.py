@@ -57,15 +57,15 @@ class CachedStorage:
 
     @cached_property
     def _by_claim(self) -> Mapping[str, list[PersistentVolume]]:
-        found: dict[str, list[PersistentVolume]] = {}
+        by_claim: dict[str, list[PersistentVolume]] = {}
         for each in self.volumes.values():
-            found.setdefault(claim_ref_of(each)[0], []).append(each)
-        return found
+            by_claim.setdefault(claim_ref_of(each)[0], []).append(each)
+        return by_claim
 
     def choices(self, claim: PersistentVolumeClaim, node: Node | None) -> list[PersistentVolume]:
         """Return the volumes that the claim can bind on the node (None: any), smallest first."""
-        among = (each for key in ("", key_of(claim)) for each in self._by_claim.get(key, ()))
-        return find_matching_volumes(claim, storage_class_of(claim, self.classes), among, node)
+        candidates = (each for key in ("", key_of(claim)) for each in self._by_claim.get(key, ()))
+        return find_matching_volumes(claim, storage_class_of(claim, self.classes), candidates, node)
 
     def volume_of(self, key: str) -> PersistentVolume | None:
         """Return the volume of the claim with this key, or None if it has none."""

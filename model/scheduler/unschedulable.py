@@ -45,7 +45,7 @@ def report_scheduling_failure(
 def write_scheduling_status(
     view: View, key: str, uid: Uid, node: str, why: Condition | None
 ) -> Reconciling:
-    """Write the nomination and the condition, unless the pod has been bound or replaced.
+    """Write the nomination and the condition ``why``, unless the pod is bound or replaced.
 
     A SchedulerError condition is written regardless, to whichever pod has the name.
     """
@@ -61,7 +61,10 @@ def write_scheduling_status(
 
 
 def with_pod_condition(status: PodStatus, said: Condition) -> PodStatus:
-    """Return the status with the condition added or replaced, keeping its old transition time."""
+    """Return the status with the condition ``said`` added or replaced.
+
+    A replaced condition keeps its old transition time.
+    """
     existing = condition(status.conditions, said.type)
     if existing is None:
         return evolve(status, conditions=(*status.conditions, said))

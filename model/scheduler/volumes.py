@@ -72,14 +72,16 @@ def pre_filter_volume_restrictions(
     if "volumes" not in pod.spec.rest:
         return None
     claims = {} if snapshot.storage is None else snapshot.storage.claims
-    single = [
+    exclusive_claims = [
         key
         for key in pod_claim_keys(pod)
         if key in claims and READ_WRITE_ONCE_POD in access_modes_of(claims[key])
     ]
-    is_taken = any(key in sum_over_nodes(_claims_on_node, None, snapshot.nodes) for key in single)
+    is_claim_in_use = any(
+        key in sum_over_nodes(_claims_on_node, None, snapshot.nodes) for key in exclusive_claims
+    )
     disks = list(_inline_disks(pod))
-    return (disks, is_taken) if disks or is_taken else None
+    return (disks, is_claim_in_use) if disks or is_claim_in_use else None
 
 
 def _claims_on_node(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
@@ -91,8 +93,8 @@ def _inline_disks(pod: Pod) -> Iterator[InlineDisk]:
         for source, names in INLINE_DISK_SOURCES:
             if source in volume:
                 fields = nested_object(volume, source)
-                shares = bool(fields.get("readOnly")) and source != "awsElasticBlockStore"
-                yield (source, *map(fields.get, names)), shares
+                is_shareable = bool(fields.get("readOnly")) and source != "awsElasticBlockStore"
+                yield (source, *map(fields.get, names)), is_shareable
 
 
 def filter_volume_restrictions(
@@ -101,12 +103,15 @@ def filter_volume_restrictions(
     """Filter: reject a node with a conflicting disk, and all nodes if a ReadWriteOncePod claim is
     in use.
     """
-    disks, is_taken = state
+    disks, is_claim_in_use = state
     for other in info.pods:
-        for disk, shares in _inline_disks(other):
-            if any(disk == own and not (shares and reads) for own, reads in disks):
+        for disk, is_shareable in _inline_disks(other):
+            if any(
+                disk == own_disk and not (is_shareable and is_own_shareable)
+                for own_disk, is_own_shareable in disks
+            ):
                 return Refusal(("node(s) had no available disk",))
-    return READ_WRITE_ONCE_POD_CONFLICT if is_taken else None
+    return READ_WRITE_ONCE_POD_CONFLICT if is_claim_in_use else None
 
 
 def pre_filter_volume_limits(
@@ -182,17 +187,17 @@ def _match_claims_to_volumes(
     Claims of pods already assumed on the node choose first (Reserve). Within a pod, the smallest
     claim chooses first.
     """
-    own = _unbound_claims(pod, storage)
-    taken: dict[str, PersistentVolume | None] = {}
-    for each in (*info.pods, pod) if own else ():
+    own_claims = _unbound_claims(pod, storage)
+    volume_by_claim: dict[str, PersistentVolume | None] = {}
+    for each in (*info.pods, pod) if own_claims else ():
         for claim in _unbound_claims(each, storage):
             available = (
                 volume
                 for volume in storage.choices(claim, info.node)
-                if volume not in taken.values()
+                if volume not in volume_by_claim.values()
             )
-            taken.setdefault(key_of(claim), next(available, None))
-    return [(claim, taken[key_of(claim)]) for claim in own]
+            volume_by_claim.setdefault(key_of(claim), next(available, None))
+    return [(claim, volume_by_claim[key_of(claim)]) for claim in own_claims]
 
 
 def _unbound_claims(pod: Pod, storage: CachedStorage) -> list[PersistentVolumeClaim]:
@@ -219,16 +224,16 @@ def bind_pod_volumes(view: View, pod: Pod, node: str) -> BindingStep:
     assert info is not None and snapshot.storage is not None
     for claim, volume in _match_claims_to_volumes(pod, info, snapshot.storage):
         annotations = claim.metadata.annotations.set(SELECTED_NODE_ANNOTATION, node)
-        selecting = evolve(claim, metadata=evolve(claim.metadata, annotations=annotations))
+        annotated_claim = evolve(claim, metadata=evolve(claim.metadata, annotations=annotations))
         response: Response = yield view.update(
-            with_claim_ref(volume, claim) if volume else selecting
+            with_claim_ref(volume, claim) if volume else annotated_claim
         )
         if not response.ok:
             return Refusal((f"{response.reason}: {response.message}",))
         memory: SchedulerMemory = yield Recall()
         if assumed := memory.assumed.get(key_of(pod)):
-            new = response.obj.kind, key_of(response.obj), response.resource_version
-            assumed = evolve(assumed, written=(*assumed.written, new))
+            write = response.obj.kind, key_of(response.obj), response.resource_version
+            assumed = evolve(assumed, written=(*assumed.written, write))
             yield Remember(evolve(memory, assumed=memory.assumed.set(key_of(pod), assumed)))
     return None
 

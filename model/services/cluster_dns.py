@@ -78,36 +78,36 @@ def resolve_dns_name(view: View, name: str, namespace: Namespace = "default") ->
 
 def _service_records(view: View, labels: list[str]) -> DnsRecords | None:
     """Return the records of ``<hostname>.<service>.<namespace>`` or ``_<port>._<protocol>...``."""
-    *first, name, namespace = labels
+    *prefix, name, namespace = labels
     key = f"{namespace}/{name}"
     service = view.get(Service, key)
-    if service is None or len(first) > 2:
+    if service is None or len(prefix) > 2:
         return None
     if service.spec.type == "ExternalName":
-        return None if first else DnsRecords(alias=str(service.spec.rest.get("externalName", "")))
-    if len(first) == 2:
-        return _srv_records(view, service, key, *first)
+        return None if prefix else DnsRecords(alias=str(service.spec.rest.get("externalName", "")))
+    if len(prefix) == 2:
+        return _srv_records(view, service, key, *prefix)
     if service.spec.cluster_ip != "None":
-        return None if first else DnsRecords((service_cluster_ip(service),))
-    wanted = first[0] if first else ""
+        return None if prefix else DnsRecords((service_cluster_ip(service),))
+    hostname = prefix[0] if prefix else ""
     found = (
         endpoint.addresses[0]
         for _, endpoint in _published_endpoints(view, service, key)
-        if not wanted or wanted == endpoint_hostname(endpoint)
+        if not hostname or hostname == endpoint_hostname(endpoint)
     )
     addresses = tuple(dict.fromkeys(found))
-    return DnsRecords(addresses, are_pods=True) if addresses or not wanted else None
+    return DnsRecords(addresses, are_pods=True) if addresses or not hostname else None
 
 
 def _published_endpoints(
     view: View, service: Service, key: str
 ) -> Iterator[tuple[EndpointSlice, Endpoint]]:
     """Yield the ready endpoints that a Service's name resolves to, each with its slice."""
-    for each in view.list(EndpointSlice, service.metadata.namespace):
-        if slice_service_key(each) == key:
+    for endpoint_slice in view.list(EndpointSlice, service.metadata.namespace):
+        if slice_service_key(endpoint_slice) == key:
             yield from (
-                (each, endpoint)
-                for endpoint in each.endpoints
+                (endpoint_slice, endpoint)
+                for endpoint in endpoint_slice.endpoints
                 if is_published_in_dns(service, endpoint)
             )
 
@@ -130,19 +130,19 @@ def _srv_records(
     """Return the SRV records of a named port: for a headless Service, one per pod."""
     fqdn = f"{service.metadata.name}.{service.metadata.namespace}{SERVICE_DNS_SUFFIX}"
 
-    def is_meant(name: str, port_protocol: str) -> bool:
+    def is_queried_port(name: str, port_protocol: str) -> bool:
         return f"_{name}" == port_name and f"_{port_protocol.lower()}" == protocol
 
     if service.spec.cluster_ip != "None":
         ports: Iterator[ServicePort] = (
-            port for port in service.spec.ports if is_meant(port.name, port.protocol)
+            port for port in service.spec.ports if is_queried_port(port.name, port.protocol)
         )
-        places = tuple(SrvRecord(port.port, fqdn) for port in ports)
+        records = tuple(SrvRecord(port.port, fqdn) for port in ports)
     else:
-        places = tuple(
+        records = tuple(
             SrvRecord(port.port, f"{endpoint_hostname(endpoint)}.{fqdn}")
-            for each, endpoint in _published_endpoints(view, service, key)
-            for port in each.ports
-            if port.port and is_meant(port.name, port.protocol)
+            for endpoint_slice, endpoint in _published_endpoints(view, service, key)
+            for port in endpoint_slice.ports
+            if port.port and is_queried_port(port.name, port.protocol)
         )
-    return DnsRecords(places=tuple(dict.fromkeys(places))) if places else None
+    return DnsRecords(places=tuple(dict.fromkeys(records))) if records else None

@@ -21,19 +21,19 @@ EndpointsByBackend = Mapping[Backend, Endpoint]
 
 def group_endpoints_by_port(slices: Iterable[EndpointSlice]) -> dict[PortKey, EndpointsByBackend]:
     """Group a Service's endpoints by port, dropping duplicates across slices."""
-    found: dict[PortKey, dict[Backend, Endpoint]] = {}
+    by_port: dict[PortKey, dict[Backend, Endpoint]] = {}
     for each in slices:
         for port in each.ports:
             if not port.port:
                 continue
-            endpoints = found.setdefault((port.name, port.protocol), {})
+            endpoints = by_port.setdefault((port.name, port.protocol), {})
             for endpoint in each.endpoints:
                 if endpoint.addresses:
                     backend = Backend(endpoint.addresses[0], port.port)
                     endpoints[backend] = pick_among_duplicates(endpoints.get(backend), endpoint)
     return {
         port: dict(sorted(endpoints.items(), key=_backend_sort_key))
-        for port, endpoints in found.items()
+        for port, endpoints in by_port.items()
     }
 
 
@@ -61,9 +61,9 @@ def is_serving_terminating(endpoint: Endpoint) -> bool:
 
 
 def _filter_backends(
-    endpoints: EndpointsByBackend, wanted: Callable[[Endpoint], bool]
+    endpoints: EndpointsByBackend, predicate: Callable[[Endpoint], bool]
 ) -> tuple[Backend, ...]:
-    return tuple(backend for backend, endpoint in endpoints.items() if wanted(endpoint))
+    return tuple(backend for backend, endpoint in endpoints.items() if predicate(endpoint))
 
 
 def node_local_endpoints(endpoints: EndpointsByBackend, node: NodeName) -> EndpointsByBackend:

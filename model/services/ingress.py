@@ -6,7 +6,8 @@ controller sends requests directly to the pods in its own informer caches, bypas
 proxy rules.
 
 An ImplementationSpecific path is treated as a prefix. One controller serves all Ingress classes,
-and it does not retry a request on another pod.
+and it does not retry a request on another pod. A parameter named ``way`` is an
+:class:`IngressRoute`.
 """
 
 from __future__ import annotations
@@ -52,12 +53,12 @@ def ingress_routes(ingress: Ingress) -> Iterator[IngressRoute]:
     spec, ingress_key = ingress.spec.rest, key_of(ingress)
     for _, rule in enumerate_list_field(spec, "rules"):
         for _, each in enumerate_list_field(nested_object(rule, "http"), "paths"):
-            kind = "Exact" if string_field(each, "pathType") == "Exact" else "Prefix"
+            path_type = "Exact" if string_field(each, "pathType") == "Exact" else "Prefix"
             service, port = _backend_service_port(ingress, nested_object(each, "backend"))
             if service:
                 path = string_field(each, "path") or "/"
                 yield IngressRoute(
-                    string_field(rule, "host"), path, kind, service, port, ingress_key
+                    string_field(rule, "host"), path, path_type, service, port, ingress_key
                 )
     service, port = _backend_service_port(ingress, nested_object(spec, "defaultBackend"))
     if service:
@@ -78,11 +79,11 @@ def match_ingress_route(ingresses: Iterable[Ingress], host: str, path: str) -> I
 
     The host is matched first: a path that the matched host lacks does not fall back to a wildcard.
     """
-    ways = [way for ingress in ingresses for way in ingress_routes(ingress)]
-    for_host = [way for way in ways if way.path_type and matches_host(way.host, host)]
+    routes = [route for ingress in ingresses for route in ingress_routes(ingress)]
+    for_host = [route for route in routes if route.path_type and matches_host(route.host, host)]
     best = min(map(host_match_rank, for_host), default=0)
     matching = [w for w in for_host if host_match_rank(w) == best and matches_path(w, path)]
-    defaults = (way for way in ways if not way.path_type)
+    defaults = (route for route in routes if not route.path_type)
     return min(matching, key=route_sort_key, default=None) or min(
         defaults, key=route_sort_key, default=None
     )

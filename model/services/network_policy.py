@@ -185,26 +185,26 @@ def _peer_entry_matches(entry: UntypedFields, namespace: str, peer: Peer) -> boo
     if peer.namespace == NO_NAMESPACE:
         return False
     if entry.get("namespaceSelector") is None:
-        is_there = peer.namespace in (namespace, ANY_NAMESPACE)
+        namespace_matches = peer.namespace in (namespace, ANY_NAMESPACE)
     else:
-        is_there = _selects_namespace(
+        namespace_matches = _selects_namespace(
             decode_label_selector(nested_object(entry, "namespaceSelector")), peer
         )
-    pods = decode_label_selector(nested_object(entry, "podSelector"))
-    return is_there and (peer.labels is None or matches(pods, peer.labels))
+    pod_selector = decode_label_selector(nested_object(entry, "podSelector"))
+    return namespace_matches and (peer.labels is None or matches(pod_selector, peer.labels))
 
 
 def _selects_namespace(selector: LabelSelector, peer: Peer) -> bool:
     """Match a namespace. If its labels are unknown, only the one with its name is certain."""
     if peer.namespace in (ANY_NAMESPACE, OTHER_NAMESPACE):
         return True
-    name = {NAMESPACE_NAME_LABEL: peer.namespace}
+    name_label = {NAMESPACE_NAME_LABEL: peer.namespace}
     if peer.namespace_labels is not None:
-        return matches(selector, peer.namespace_labels.update(name))
+        return matches(selector, peer.namespace_labels.update(name_label))
     return selector.match_labels.get(
         NAMESPACE_NAME_LABEL, peer.namespace
     ) == peer.namespace and all(
-        matches_requirement(each, name)
+        matches_requirement(each, name_label)
         for each in selector.match_expressions
         if each.key == NAMESPACE_NAME_LABEL
     )
@@ -219,24 +219,25 @@ SPECIAL_CLUSTER_CIDRS = ("100.64.0.0/10", "169.254.0.0/16", "34.118.224.0/20", "
 
 def _ip_block_contains(block: UntypedFields, peer: Peer) -> bool:
     """Return whether an ipBlock contains the peer or, if its address is unknown, can contain it."""
-    whole: Any = ip_network(string_field(block, "cidr"), strict=False)
-    texts: Any = block.get("except") or ()
-    holes: list[Any] = [ip_network(each, strict=False) for each in texts]
+    cidr: Any = ip_network(string_field(block, "cidr"), strict=False)
+    except_cidrs: Any = block.get("except") or ()
+    excluded: list[Any] = [ip_network(each, strict=False) for each in except_cidrs]
     if peer.address is not None:
         address = ip_address(peer.address)
-        return address in whole and not any(address in each for each in holes)
+        return address in cidr and not any(address in each for each in excluded)
     if peer.namespace in (ANY_NAMESPACE, NO_NAMESPACE):
         return True
-    if any(_is_subnet_of(whole, ip_network(each)) for each in SPECIAL_CLUSTER_CIDRS):
+    if any(_is_subnet_of(cidr, ip_network(each)) for each in SPECIAL_CLUSTER_CIDRS):
         return True
-    holes = list(collapse_addresses(each for each in holes if each.version == whole.version))
-    shared = (
-        max(whole, private, key=lambda network: network.prefixlen)
+    # A pod's address is private, so look for a private part of the block that is not excluded.
+    excluded = list(collapse_addresses(each for each in excluded if each.version == cidr.version))
+    private_parts = (
+        max(cidr, private, key=lambda network: network.prefixlen)
         for private in map(ip_network, PRIVATE_CIDRS)
-        if private.version == whole.version and private.overlaps(whole)
+        if private.version == cidr.version and private.overlaps(cidr)
     )
-    return any(not any(_is_subnet_of(part, each) for each in holes) for part in shared)
+    return any(not any(_is_subnet_of(part, each) for each in excluded) for part in private_parts)
 
 
-def _is_subnet_of(part: Any, whole: Any) -> bool:
-    return part.version == whole.version and bool(part.subnet_of(whole))
+def _is_subnet_of(part: Any, network: Any) -> bool:
+    return part.version == network.version and bool(part.subnet_of(network))

@@ -110,13 +110,13 @@ def build_service_chains(view: View, key: str, node: Node) -> dict[str, ServiceC
     for port in service.spec.ports:
         endpoints = port_endpoints.get((port.name, port.protocol), {})
         internal_local = rest.get("internalTrafficPolicy") == "Local"
-        at = format_destination(service_cluster_ip(service), port.port, port.protocol)
-        chains[at] = build_chain(service, endpoints, node, only_here=internal_local)
+        destination = format_destination(service_cluster_ip(service), port.port, port.protocol)
+        chains[destination] = build_chain(service, endpoints, node, only_here=internal_local)
         node_port: Any = port.rest.get("nodePort")
         if node_port:
             external_local = rest.get("externalTrafficPolicy") == "Local"
-            at = format_destination(NODE_ADDRESS_PLACEHOLDER, node_port, port.protocol)
-            chains[at] = build_chain(service, endpoints, node, only_here=external_local)
+            destination = format_destination(NODE_ADDRESS_PLACEHOLDER, node_port, port.protocol)
+            chains[destination] = build_chain(service, endpoints, node, only_here=external_local)
     return chains
 
 
@@ -124,14 +124,14 @@ def build_chain(
     service: Service, endpoints: EndpointsByBackend, node: Node, *, only_here: bool
 ) -> ServiceChain:
     """Build the node's rule for these endpoints. ``only_here`` allows only local endpoints."""
-    here = node_local_endpoints(endpoints, node.metadata.name)
-    anywhere = usable_backends(filter_by_topology_hints(endpoints, node))
-    backends: tuple[Backend, ...] = usable_backends(here) if only_here else anywhere
+    local = node_local_endpoints(endpoints, node.metadata.name)
+    cluster_wide = usable_backends(filter_by_topology_hints(endpoints, node))
+    backends: tuple[Backend, ...] = usable_backends(local) if only_here else cluster_wide
     return ServiceChain(
         key_of(service),
         backends,
-        is_dropped=only_here and bool(anywhere),
-        is_near=bool(here),
+        is_dropped=only_here and bool(cluster_wide),
+        is_near=bool(local),
         sticky_seconds=_session_affinity_timeout(service),
     )
 
@@ -141,4 +141,5 @@ def _session_affinity_timeout(service: Service) -> int:
     if rest.get("sessionAffinity") != "ClientIP":
         return 0
     config = rest.get("sessionAffinityConfig") or {}
+    # The Kubernetes default is three hours.
     return int((config.get("clientIP") or {}).get("timeoutSeconds") or 10_800)

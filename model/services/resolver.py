@@ -52,13 +52,13 @@ def is_host_alias(pod: Pod, name: str) -> bool:
 
 def search_domains(pod: Pod) -> tuple[str, ...]:
     """Return the pod's search list. With ``dnsPolicy: None`` it has only what the pod gives."""
-    own: Any = nested_object(pod.spec.rest, "dnsConfig").get("searches") or ()
+    configured: Any = nested_object(pod.spec.rest, "dnsConfig").get("searches") or ()
     cluster = (
         f"{pod.metadata.namespace}{SERVICE_DNS_SUFFIX}",
         f"svc.{CLUSTER_DOMAIN}",
         CLUSTER_DOMAIN,
     )
-    return (*(() if pod.spec.rest.get("dnsPolicy") == "None" else cluster), *own)
+    return (*(() if pod.spec.rest.get("dnsPolicy") == "None" else cluster), *configured)
 
 
 def service_queries(name: str, domains: tuple[str, ...]) -> Iterator[tuple[str, str]]:

@@ -91,7 +91,6 @@ def test_manual_and_examples_have_no_former_word():
         r"|worlds/\S*|model/world\.py"
     )
     files = [ROOT / "README.md", *ROOT.glob("docs/*.md"), *ROOT.glob("examples/**/*.py")]
-    files.remove(ROOT / "docs/architecture.md")  # it names modules, and layers of imports
     lines = [
         f"{path.name}: {line}"
         for path in files

@@ -153,17 +153,17 @@ def test_slow_start_of_500_is_linear_without_backtracking():
 
 
 def test_dropping_a_program_state_frees_its_generator():
-    programs._running.cache_clear()
+    programs._generator_cache.cache_clear()
     step = assert_waiting(start_program(slow_start, "pod", 3))
-    assert len(programs._running._kept) == 1
+    assert len(programs._generator_cache._kept) == 1
     gone = ref(step)
     del step
-    assert gone() is None and not programs._running._kept
+    assert gone() is None and not programs._generator_cache._kept
 
 
 def test_generator_cache_is_bounded():
     steps = [assert_waiting(start_program(slow_start, "pod", n)) for n in range(1, 400)]
-    assert len(programs._running._kept) <= 256
+    assert len(programs._generator_cache._kept) <= 256
     assert resume_program(steps[0], True) == FinishedProgram(1)
 
 
@@ -219,7 +219,7 @@ def test_program_is_resolved_at_run_time_so_a_defect_can_replace_it():
     module.replaceable_program = replacement_program
     try:
         assert assert_waiting(start_program(function, 5)).asked == 6
-        programs._running.cache_clear()
+        programs._generator_cache.cache_clear()
         with pytest.raises(NoProgram, match="it yielded 5, but yields 6 when replayed"):
             resume_program(old, 1)
     finally:

@@ -185,3 +185,17 @@ def test_users_may_assign_current_run_and_the_former_name_still_works(fragile):
             assert self.current_run == "mine" and getattr(self, former).state is self.state
 
     failure_of(with_runner, Mine)
+
+
+def test_rules_see_the_settings_of_the_test_in_every_phase(app):
+    seen = set()
+
+    class Reading(app(deployment(replicas=1))):
+        faults, user_operations = {}, []
+
+        @rule()
+        def read(self):
+            seen.add((settings().max_examples, settings().stateful_step_count))
+
+    with_runner(Reading, settings(max_examples=2, stateful_step_count=4, database=None))
+    assert seen == {(2, 4)}

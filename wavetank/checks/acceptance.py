@@ -47,18 +47,19 @@ class Acceptance:
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
     """Yield the acceptances in the annotations of objects and of their pod templates."""
     annotated = [
-        (kind_and_key_of(obj), place, each.metadata.annotations.get(ACCEPT_ANNOTATION, ""))
-        for obj, place in zip(manifests.objects, manifests.places, strict=True)
+        (kind_and_key_of(obj), location, each.metadata.annotations.get(ACCEPT_ANNOTATION, ""))
+        for obj, location in zip(manifests.objects, manifests.places, strict=True)
         for each in (obj, representative_pod(obj))
         if each is not None
     ]
+    # Custom resources are kept apart from the objects of built-in kinds.
     annotated += [
         (each.title, each.place, each.get("metadata.annotations", {}).get(ACCEPT_ANNOTATION, ""))
         for each in manifests.resources
     ]
-    for title, place, names in annotated:
-        for name in filter(None, map(str.strip, str(names).split(","))):
-            yield Acceptance(name, title, format_location(place))
+    for title, location, id_list in annotated:
+        for finding_id in filter(None, map(str.strip, str(id_list).split(","))):
+            yield Acceptance(finding_id, title, format_location(location))
 
 
 def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> CheckResult:
@@ -73,14 +74,14 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
     kept: list[ManifestFinding] = []
     accepted = list(checked.accepted)
     for finding in checked.causes:
-        first = index.subject_name(finding)
-        left = [
+        main_object = index.subject_name(finding)
+        unaccepted = [
             name
-            for name in (first, *finding.others)
+            for name in (main_object, *finding.others)
             if finding.undecided or not _is_accepted(finding, name, acceptances, index)
         ]
-        if left:
-            kept.append(_without_accepted_objects(finding, left, first))
+        if unaccepted:
+            kept.append(_without_accepted_objects(finding, unaccepted, main_object))
         else:
             accepted.append(finding)
     return evolve(checked, causes=tuple(kept), accepted=tuple(accepted))
@@ -95,22 +96,26 @@ def _is_accepted(
         return any(each.covers(finding, title) for each in acceptances)
 
     obj = index.named(name)
-    behind = [kind_and_key_of(each) for each in index.workloads_behind(obj)]
+    selected = [kind_and_key_of(each) for each in index.workloads_behind(obj)]
     titles = (name,) if obj is None else (name, kind_and_key_of(obj))
-    return any(map(is_covered, titles)) or (bool(behind) and all(map(is_covered, behind)))
+    return any(map(is_covered, titles)) or (bool(selected) and all(map(is_covered, selected)))
 
 
 def _without_accepted_objects(
-    finding: ManifestFinding, left: Sequence[str], first: str
+    finding: ManifestFinding, unaccepted: Sequence[str], main_object: str
 ) -> ManifestFinding:
-    """Return the finding without the similar objects for which it is accepted."""
-    if len(left) > len(finding.others):
+    """Return the finding without the similar objects for which it is accepted.
+
+    ``unaccepted`` names the objects that remain. If ``main_object``, which the finding is about, is
+    not among them, the first of them takes its place.
+    """
+    if len(unaccepted) > len(finding.others):
         return finding
-    story = [line for line in finding.story if not isinstance(line, SimilarObjects)]
-    if left[0] != first:
-        story.append(f"this is accepted for {first}, but not for {left[0]}")
-        finding = evolve(finding, about=left[0])
-    return evolve(finding, story=(*story, *describe_similar_objects(left[1:])))
+    explanation = [line for line in finding.story if not isinstance(line, SimilarObjects)]
+    if unaccepted[0] != main_object:
+        explanation.append(f"this is accepted for {main_object}, but not for {unaccepted[0]}")
+        finding = evolve(finding, about=unaccepted[0])
+    return evolve(finding, story=(*explanation, *describe_similar_objects(unaccepted[1:])))
 
 
 def describe_unknown_ids(
@@ -119,6 +124,6 @@ def describe_unknown_ids(
     """Yield a message for each acceptance whose id no type of finding has."""
     types = {*all_finding_types(), *(finding.type for finding in findings)}
     for each in acceptances:
-        if not any(kind.is_called(each.id) for kind in types):
-            hint = did_you_mean(each.id, sorted(kind.id for kind in types))
+        if not any(finding_type.is_called(each.id) for finding_type in types):
+            hint = did_you_mean(each.id, sorted(finding_type.id for finding_type in types))
             yield f"{each.origin}: no finding has the id {truncate_name(each.id)!r}{hint}"

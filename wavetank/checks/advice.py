@@ -60,31 +60,33 @@ def review_findings(
     ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
     as for a finding that ``is_known``.
     """
-    subjects, adviser = (
+    resolver, chooser = (
         _WorkloadResolver(manifests),
         _FixChooser(manifests, config, verify, is_known),
     )
     return [
-        adviser.advise(e, subjects.workload_of(e))
-        for e in _drop_redundant_findings(findings, subjects)
+        chooser.advise(each, resolver.workload_of(each))
+        for each in _drop_redundant_findings(findings, resolver)
     ]
 
 
 def _drop_redundant_findings(
-    findings: Iterable[ManifestFinding], subjects: _WorkloadResolver
+    findings: Iterable[ManifestFinding], resolver: _WorkloadResolver
 ) -> Iterator[ManifestFinding]:
-    findings, manifests = list(findings), subjects.manifests
+    """Yield the findings that neither repeat another finding nor follow from one."""
+    findings, manifests = list(findings), resolver.manifests
     explained = {each.about for each in findings if each.type.id in MISSING_POD_CAUSE_IDS}
     errors = (each for each in findings if each.weight is Severity.WRONG)
     podless = {each.about for each in errors if each.type.id in POD_BLOCKING_FINDING_IDS}
-    seen: set[tuple[str, str]] = set()
+    reported_outages: set[tuple[str, str]] = set()
     deadlocked = {each.about for each in findings if each.type.id == "helm-hook-deadlock"}
     for finding in findings:
-        kind, workload = finding.type.id, subjects.workload_of(finding)
-        if kind == "pods-never-ready" and finding.about in explained:
+        type_id, workload = finding.type.id, resolver.workload_of(finding)
+        if type_id == "pods-never-ready" and finding.about in explained:
             continue
-        if kind == "install-waits-for-hook" and finding.about in deadlocked:
+        if type_id == "install-waits-for-hook" and finding.about in deadlocked:
             continue
+        # Routine findings do not apply to a workload that an error leaves without pods.
         is_podless = workload is not None and kind_and_key_of(workload.template_of) in podless
         if (
             is_podless
@@ -92,10 +94,10 @@ def _drop_redundant_findings(
             and downgrade_if_routine(finding, manifests) != finding
         ):
             continue
-        if kind in OUTAGE_FINDING_IDS and workload is not None:
-            if (kind, workload.title) in seen:  # through another of its Services
+        if type_id in OUTAGE_FINDING_IDS and workload is not None:
+            if (type_id, workload.title) in reported_outages:  # through another of its Services
                 continue
-            seen.add((kind, workload.title))
+            reported_outages.add((type_id, workload.title))
         yield finding
 
 
@@ -119,7 +121,11 @@ class _WorkloadResolver:
 
 @define
 class _FixChooser:
-    """Chooses the fixes, within a number of trials for each type of finding."""
+    """Chooses the fixes, within a number of trials for each type of finding.
+
+    - ``verify``, ``is_known``: see ``review_findings``.
+    - ``counts``: the findings handled so far, by type id and severity.
+    """
 
     manifests: Manifests
     config: KubeConfig
@@ -131,28 +137,33 @@ class _FixChooser:
         """Return the finding with the fix that suits its workload."""
         if workload is None or finding.undecided or finding.type.id not in FIX_PROPOSERS:
             return self._choose(finding, finding.fixes)
-        subject = FixContext(finding, self.manifests, workload)
-        fixes = (*finding.fixes, *FIX_PROPOSERS[finding.type.id](subject))
+        context = FixContext(finding, self.manifests, workload)
+        fixes = (*finding.fixes, *FIX_PROPOSERS[finding.type.id](context))
         if finding.type.id not in OUTAGE_FINDING_IDS or workload.replicas != 1:
             return self._choose(finding, fixes)
-        if subject.holds_state:
+        # The remaining case is an outage of a workload with a single replica.
+        if context.holds_state:
             text = (
                 f"{ACCEPT_OUTAGE}, or use the application's own replication: another pod would "
                 "not share this one's data"
             )
             return evolve(finding, suggestion=text, weight=Severity.NOTE, remedies=(Remedy.ACCEPT,))
-        weight = Severity.WARNING if finding.weight is Severity.WRONG else finding.weight
-        otherwise = Fix(f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}", remedies=(Remedy.MAKE_ROOM,))
-        return self._choose(evolve(finding, weight=weight), fixes and (*fixes, otherwise))
+        severity = Severity.WARNING if finding.weight is Severity.WRONG else finding.weight
+        fallback = Fix(f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}", remedies=(Remedy.MAKE_ROOM,))
+        return self._choose(evolve(finding, weight=severity), fixes and (*fixes, fallback))
 
     def _choose(self, finding: ManifestFinding, fixes: tuple[Fix, ...]) -> ManifestFinding:
+        """Return the finding with the best of the fixes, which are tried within the limits."""
         if self.is_known(finding):
             return with_best_fix(finding, fixes, lambda fix: FixTrial(FixEffect.UNKNOWN))
-        manifests, weight = self.manifests, downgrade_if_routine(finding, self.manifests).weight
-        self.counts[finding.type.id, weight] += 1
-        count = self.counts[finding.type.id, weight]
-        most = 1 if weight is Severity.NOTE else MAX_SIMULATED
-        simulate = self.verify is not None and weight.reaches(self.verify) and count <= most
+        manifests, severity = self.manifests, downgrade_if_routine(finding, self.manifests).weight
+        self.counts[finding.type.id, severity] += 1
+        count = self.counts[finding.type.id, severity]
+        max_simulated = 1 if severity is Severity.NOTE else MAX_SIMULATED
+        simulate = (
+            self.verify is not None and severity.reaches(self.verify) and count <= max_simulated
+        )
+        # With Nodes or a quota, a fix may not fit, so it is tried even without a simulation.
         is_limited = manifests.of_kind("Node") or manifests.of_kind("ResourceQuota")
 
         def attempt(fix: Fix) -> FixTrial:

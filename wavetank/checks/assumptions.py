@@ -1,4 +1,7 @@
-"""What a finding can rest on besides the manifests. ``grading.py`` decides what follows from it."""
+"""The assumptions that a finding can depend on, besides the manifests.
+
+``grading.py`` decides how they affect its severity.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ class Assumption(Enum):
     LEASE_LOCK = "the program does not use the ConfigMap or Endpoints lock that its role allows"
 
     def unless(self, is_evident: object) -> tuple[Assumption, ...]:
-        """Return the ``assumes`` of a finding that needs this one only for lack of evidence."""
+        """Return ``(self,)`` for a finding's ``assumes``, or () if the input shows it to hold."""
         return () if is_evident else (self,)
 
 
@@ -59,4 +62,4 @@ CLUSTER_ASSUMPTIONS = {
     Assumption.LATEST,
     Assumption.STRICT_INGRESS,
 }
-"""What even a complete release does not say."""
+"""The assumptions about the cluster, which even a complete release does not settle."""

@@ -42,6 +42,7 @@ def called_service(manifests: Manifests, call: NetworkCall) -> Service | None:
 
 def called_port(service: Service, call: NetworkCall) -> ServicePort | None:
     """Return the Service port that the call uses. Without a number, that is the only port."""
+    # If several ports have the same number, the TCP port is preferred.
     ports = sorted(service.spec.ports, key=lambda each: each.protocol != "TCP")
     if not call.address.port:
         return ports[0] if len(ports) == 1 and not call.address.is_lookup else None
@@ -76,15 +77,20 @@ def report_failed_call(
     is_certain: bool,
     says: FailureReason | None,
 ) -> ManifestFinding:
-    """Report a failed call. ``says`` is the reason that a simulation gives, or None for none.
+    """Return the finding for a failed call.
 
-    It is an error if the evidence is strong, and the address is not just in a mounted file.
+    It is an error if the evidence is strong (``is_certain``), and the address is not just in a
+    mounted file.
+
+    - ``why``: the cause, as a clause that follows "but".
+    - ``says``: the failure reason that a simulation of the call should give. With None, the finding
+      has no experiment.
     """
     verb = "waits for" if call.blocks else "calls"
-    story = f"{call.caller.title} {verb} {call.address} ({call.where}), but {why}"
+    explanation = f"{call.caller.title} {verb} {call.address} ({call.where}), but {why}"
     return ManifestFinding(
         kind,
-        (story + "; its pods never start" * (call.blocks and is_certain),),
+        (explanation + "; its pods never start" * (call.blocks and is_certain),),
         fix,
         Severity.WRONG if is_certain and not call.in_file else Severity.WARNING,
         assumes=Assumption.CALLS.unless(call.blocks or (is_certain and not call.is_imported)),
@@ -104,17 +110,23 @@ def merge_similar_findings(
     for key, finding in found:
         groups.setdefault((finding.name, key), []).append(finding)
     for group in groups.values():
-        first = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
-        others = sorted({each.about for each in group} - {first.about})
-        yield evolve(first, story=(*first.story, *describe_similar_objects(others)))
+        most_severe = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
+        others = sorted({each.about for each in group} - {most_severe.about})
+        yield evolve(most_severe, story=(*most_severe.story, *describe_similar_objects(others)))
 
 
-def _call_experiment(manifests: Manifests, call: NetworkCall, says: FailureReason) -> Experiment:
+def _call_experiment(
+    manifests: Manifests, call: NetworkCall, expected_reason: FailureReason
+) -> Experiment:
     """Return an experiment in which a pod of the caller makes the call."""
     service, pod = called_service(manifests, call), pod_from_template(call.caller)
     port = service and called_port(service, call)
-    number, host = call.address.port or (port.port if port else 0), call.address.host
-    to = format_destination(host, number, port.protocol if port else "TCP") if number else host
+    port_number, host = call.address.port or (port.port if port else 0), call.address.host
+    destination = (
+        format_destination(host, port_number, port.protocol if port else "TCP")
+        if port_number
+        else host
+    )
     caller = call.caller.template_of
     if call.caller.kind in ("Job", "CronJob"):  # their pods would end before the call
         caller = evolve(pod, spec=evolve(pod.spec, restart_policy="Always"))
@@ -122,9 +134,9 @@ def _call_experiment(manifests: Manifests, call: NetworkCall, says: FailureReaso
         [each.template_of for each in selected_workloads(manifests, service)] if service else []
     )
     objects = {kind_and_key_of(each): each for each in (caller, service, *serving) if each}
-    spaces = {each.metadata.namespace for each in objects.values()}
-    policies = (e for e in manifests.of_kind("NetworkPolicy") if e.metadata.namespace in spaces)
-    system = (e for e in manifests.of_kind("Namespace") if e.metadata.name == "kube-system")
+    namespaces = {each.metadata.namespace for each in objects.values()}
+    policies = (e for e in manifests.of_kind("NetworkPolicy") if e.metadata.namespace in namespaces)
+    kube_system = (e for e in manifests.of_kind("Namespace") if e.metadata.name == "kube-system")
 
     def step(plane: ControlPlane) -> list[Action]:
         pods = (
@@ -134,7 +146,7 @@ def _call_experiment(manifests: Manifests, call: NetworkCall, says: FailureReaso
             and each.metadata.name.startswith(call.caller.name)
             and call.caller.labels.items() <= each.metadata.labels.items()
         )
-        return [CallService(key, to) for key in sorted(pods)[:1]]
+        return [CallService(key, destination) for key in sorted(pods)[:1]]
 
-    everything = (*system, *objects.values(), *policies)
-    return Experiment(pod_to_service_calls_succeed, everything, (step,), says)
+    everything = (*kube_system, *objects.values(), *policies)
+    return Experiment(pod_to_service_calls_succeed, everything, (step,), expected_reason)

@@ -23,14 +23,14 @@ def format_infeasibility_reasons(reasons: Sequence[str]) -> tuple[str, ...]:
     """Reword each constraint. One demand and the limit after it become one line."""
     details = [facts_of(each).details for each in reasons]
     scarce = {each.resource for each in details if isinstance(each, CapacityDetails)}
-    demands = [isinstance(each, PodGroup) for each in details]
+    is_demand = [isinstance(each, PodGroup) for each in details]
     restated: list[str] = []
-    for at, reason in enumerate(reasons):
-        if demands[at]:
-            restated.append(_format_unmet_requests(details[at], scarce))
-        elif not at or not demands[at - 1]:
+    for index, reason in enumerate(reasons):
+        if is_demand[index]:
+            restated.append(_format_unmet_requests(details[index], scarce))
+        elif not index or not is_demand[index - 1]:
             restated.append(_format_capacity_limit(reason, len(scarce) > 1))
-        elif sum(demands) == 1:
+        elif sum(is_demand) == 1:
             restated[-1] += f", but {_format_capacity_limit(reason, len(scarce) > 1)}"
         else:
             restated.append(f"but {_format_capacity_limit(reason, len(scarce) > 1)}")
@@ -41,9 +41,11 @@ def _format_unmet_requests(group: PodGroup, scarce: Collection[str]) -> str:
     """Name only the requests that the nodes cannot meet."""
     pods = f"{format_count(group.count, 'pod')} of {group.name}"
     needs = " and ".join(
-        f"{shown} {name.replace('devices', 'device') if shown == '1' else name}"
+        f"{quantity} {name.replace('devices', 'device') if quantity == '1' else name}"
         for name, amount in group.requests.items()
-        if name in scarce and name != "pods" and (shown := format_resource_quantity(name, amount))
+        if name in scarce
+        and name != "pods"
+        and (quantity := format_resource_quantity(name, amount))
     )
     if group.count == 1:
         return f"{pods} needs {needs or 'a node'}"
@@ -51,26 +53,31 @@ def _format_unmet_requests(group: PodGroup, scarce: Collection[str]) -> str:
 
 
 def _format_capacity_limit(reason: str, names_resource: bool) -> str:
+    """Reword a capacity or topology constraint. Any other is returned unchanged.
+
+    Without ``names_resource``, the name of a device resource is left out.
+    """
     limit = facts_of(reason).details
     if isinstance(limit, CapacityDetails):
+        # ``free`` has one amount for each node.
         name, free = limit
-        total, most = (
+        total, largest = (
             format_resource_quantity(name, each) for each in (sum(free), max(free, default=0))
         )
-        have = "the only node has" if len(free) == 1 else f"the {len(free):,} nodes have"
+        nodes_have = "the only node has" if len(free) == 1 else f"the {len(free):,} nodes have"
         if name == "pods":
-            return f"{have} room for {total} pods"
+            return f"{nodes_have} room for {total} pods"
         is_named = names_resource or not name.startswith("devices")
-        each = "" if len(free) == 1 or not sum(free) else f", at most {most} on one node"
-        return f"{have} {total}{f' {name}' * is_named} free{each}"
+        each = "" if len(free) == 1 or not sum(free) else f", at most {largest} on one node"
+        return f"{nodes_have} {total}{f' {name}' * is_named} free{each}"
     if not isinstance(limit, TopologyRuleDetails):
         return reason
     rule = f"the {limit.rule} of {limit.owners}"
     if limit.rule == "affinity":
         return f"{rule} requires a matching pod in the same {limit.key}"
-    known = {HOSTNAME_LABEL: "node", "topology.kubernetes.io/zone": "zone"}
-    unit = known.get(limit.key, f"{limit.key} value")
-    domains = format_count(limit.domains, known.get(limit.key, "value"))
+    unit_by_label = {HOSTNAME_LABEL: "node", "topology.kubernetes.io/zone": "zone"}
+    unit = unit_by_label.get(limit.key, f"{limit.key} value")
+    domains = format_count(limit.domains, unit_by_label.get(limit.key, "value"))
     ending = f"and there {'is' if limit.domains == 1 else 'are'} {domains}{limit.remark}"
     if limit.rule == "anti-affinity":
         allowed = "one matching pod per" if limit.limit else "no matching pod in its"

@@ -27,7 +27,10 @@ _REPOSITORY_KEYS = ("exclude", "skip-remote", "sources", "values", "variables")
 
 @frozen
 class CheckConfig:
-    """The settings in a configuration file. Options on the command line take precedence."""
+    """The settings in a configuration file. Options on the command line take precedence.
+
+    ``reading`` holds the settings for reading a repository, such as ``exclude`` and ``values``.
+    """
 
     namespace: str = ""
     fail_on: str = ""
@@ -37,16 +40,16 @@ class CheckConfig:
 
 def find_repository_root() -> Path:
     """Return the root of the Git repository around the working directory, or else that itself."""
-    here = Path.cwd()
-    return next((each for each in (here, *here.parents) if (each / ".git").exists()), here)
+    cwd = Path.cwd()
+    return next((each for each in (cwd, *cwd.parents) if (each / ".git").exists()), cwd)
 
 
 def find_config() -> Path | None:
     """Return the nearest configuration file, from the working directory up to the Git root."""
-    here, root = Path.cwd(), find_repository_root()
-    folders = (each for each in (here, *here.parents) if each.is_relative_to(root))
+    cwd, root = Path.cwd(), find_repository_root()
+    folders = (each for each in (cwd, *cwd.parents) if each.is_relative_to(root))
     found = next((each for each in folders if (each / CONFIG_FILE_NAME).is_file()), None)
-    return found and (Path(CONFIG_FILE_NAME) if found == here else found / CONFIG_FILE_NAME)
+    return found and (Path(CONFIG_FILE_NAME) if found == cwd else found / CONFIG_FILE_NAME)
 
 
 def read_config(path: Path | None) -> CheckConfig:
@@ -88,7 +91,10 @@ def _check_version(path: Path, fields: dict[str, LocatedValue]) -> None:
 
 
 def _read_options(path: Path, fields: dict[str, LocatedValue]) -> ReadOptions:
-    """Paths are relative to the file. It cannot allow downloads or plugins."""
+    """Return the settings for reading a repository, with paths relative to the file.
+
+    The file cannot allow downloads or plugins.
+    """
 
     def entries(key: str) -> Collection[tuple[str, LocatedValue]]:
         node = fields.get(key, LocatedValue(None, 1))
@@ -96,7 +102,7 @@ def _read_options(path: Path, fields: dict[str, LocatedValue]) -> ReadOptions:
             raise _config_error(path, node, f"{key}: expected a mapping")
         return (node.value or {}).items()
 
-    def existing(node: LocatedValue, exists: Callable[[Path], bool], noun: str) -> str:
+    def existing_path(node: LocatedValue, exists: Callable[[Path], bool], noun: str) -> str:
         if not exists(found := path.parent / _parse_string(path, node)):
             raise _config_error(path, node, f"{truncate_name(node.value)}: no such {noun}")
         return str(found)
@@ -113,8 +119,8 @@ def _read_options(path: Path, fields: dict[str, LocatedValue]) -> ReadOptions:
         skip_remote.value,
         values=tuple(
             (
-                existing(LocatedValue(chart, files.line), os.path.isdir, "directory"),
-                existing(file, os.path.isfile, "file"),
+                existing_path(LocatedValue(chart, files.line), os.path.isdir, "directory"),
+                existing_path(file, os.path.isfile, "file"),
             )
             for chart, files in entries("values")
             for file in _as_list(files)
@@ -123,7 +129,9 @@ def _read_options(path: Path, fields: dict[str, LocatedValue]) -> ReadOptions:
             name: str(each.value) if type(each.value) is int else _parse_string(path, each)
             for name, each in entries("variables")
         },
-        sources={url: existing(at, os.path.isdir, "directory") for url, at in entries("sources")},
+        sources={
+            url: existing_path(node, os.path.isdir, "directory") for url, node in entries("sources")
+        },
     )
 
 

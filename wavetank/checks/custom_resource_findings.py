@@ -1,8 +1,9 @@
-"""Restates findings for custom resources: with their names, their fields and their controllers.
+"""Restates findings with the names, fields and controllers of custom resources.
 
-The evidence of a finding is translated by exact names. Its text, which the model and the invariants
-word for built-in kinds, only passes through a glossary of those names and of the adapter's
-``terms``. Nothing is read from that text.
+An adapter simulates a custom resource with a stand-in, an object of a built-in kind. The evidence
+of a finding is translated by exact names. Its text, which the model and the invariants word for
+built-in kinds, only passes through a glossary of those names and of the adapter's ``terms``.
+Nothing is read from that text.
 """
 
 from __future__ import annotations
@@ -39,32 +40,32 @@ def rewrite_for_custom_resources(
             finding = _rewrite_finding(finding, manifests)
         if pools and finding.about_nodes and finding.weight in (Severity.WRONG, Severity.UNDECIDED):
             remark = f"NodePool {pools[0]} may add nodes; `wavetank whatif` simulates that"
-            stays_open = finding.undecided and manifests.extent is InputCompleteness.PARTIAL
-            weight = finding.weight if stays_open else Severity.WARNING
-            finding = evolve(finding, story=(*finding.story, remark), weight=weight)
+            stays_undecided = finding.undecided and manifests.extent is InputCompleteness.PARTIAL
+            severity = finding.weight if stays_undecided else Severity.WARNING
+            finding = evolve(finding, story=(*finding.story, remark), weight=severity)
         yield finding
 
 
 def _rewrite_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     involved = {finding.about, *finding.mentions}
-    titles, terms = dict[str, str](), dict[str, str]()
+    titles, glossary = dict[str, str](), dict[str, str]()
     for each in manifests.stand_ins:
         resource = each.resource
         titles[each.title] = resource.title
         if resource.namespace == "default" or f" {resource.namespace}/" in finding.about:
             titles[f"{each.kind} {each.name}"] = f"{resource.kind} {resource.name}"
         if involved.intersection(_stand_in_and_scale_target(each, manifests)):
-            terms.update(each.terms)
+            glossary.update(each.terms)
 
     def translate(text: str) -> str:
         return titles.get(text) or _replace_whole_names(
-            _replace_whole_names(text, titles), terms, is_field=True
+            _replace_whole_names(text, titles), glossary, is_field=True
         )
 
     return evolve(
         finding,
         about=titles.get(finding.about, finding.about),
-        field_path=_replace_whole_names(finding.field_path, terms, is_field=True),
+        field_path=_replace_whole_names(finding.field_path, glossary, is_field=True),
         story=map_explanation_lines(finding.story, translate),
         suggestion=translate(finding.suggestion),
         happened=tuple(_replace_whole_names(line, titles) for line in finding.happened),

@@ -41,30 +41,38 @@ MAX_NAMED_ENVIRONMENTS = 3
 def prepare_manifests(environment: Environment) -> Manifests:
     """Return the input of ``check_manifests``. What an adapter rejects is listed in ``unread``."""
     manifests = environment.manifests()
-    exported = {obj.kind for obj in manifests.objects if obj.metadata.uid}
+    exported_kinds = {obj.kind for obj in manifests.objects if obj.metadata.uid}
     is_repository = environment.is_discovered or any(each.tool for each in environment.releases)
     # Repositories keep single objects that were once exported from a cluster.
-    is_dump = {"Node", "Pod"} <= exported if is_repository else bool(exported)
+    is_dump = {"Node", "Pod"} <= exported_kinds if is_repository else bool(exported_kinds)
     if not is_dump and (environment.is_discovered or release_index_of(manifests).count > 1):
         manifests = evolve(manifests, extent=InputCompleteness.PARTIAL)
     elif not is_dump and environment.is_nested:
         manifests = evolve(manifests, extent=InputCompleteness.RELEASE)
+    # Set aside one rejected custom resource at a time, until the rest can be adapted.
     while True:
         try:
             return _without_port_conflicts(
                 in_canonical_order(with_adapted_objects(manifests)), environment
             )
         except LocatedError as error:
-            at = error.place.file, error.place.document, error.place.release
+            source = error.place.file, error.place.document, error.place.release
             resources = manifests.resources
-            here = [r for r in resources if (r.place.file, r.place.document, r.place.release) == at]
-            if not here:
+            candidates = [
+                r for r in resources if (r.place.file, r.place.document, r.place.release) == source
+            ]
+            if not candidates:
                 raise
-            bad = next((each for each in here if each.place.object == error.place.object), here[0])
-            found = UnreadInput.of_error(bad.place.file, error, bad.data)
-            found = evolve(found, title=bad.title, namespace=bad.namespace, is_invalid=True)
-            kept = tuple(each for each in resources if each is not bad)
-            unread = (*manifests.unread, environment.judge(found))
+            rejected = next(
+                (each for each in candidates if each.place.object == error.place.object),
+                candidates[0],
+            )
+            invalid = UnreadInput.of_error(rejected.place.file, error, rejected.data)
+            invalid = evolve(
+                invalid, title=rejected.title, namespace=rejected.namespace, is_invalid=True
+            )
+            kept = tuple(each for each in resources if each is not rejected)
+            unread = (*manifests.unread, environment.judge(invalid))
             manifests = evolve(manifests, resources=kept, unread=unread)
 
 
@@ -93,7 +101,7 @@ def check_environments(
     keep_going: bool,
 ) -> CheckResult:
     """Read and check the input, as ``entry_point.check`` describes. Raises ``BadInput``."""
-    with time_limit(options.limit.seconds) as reading:
+    with time_limit(options.limit.seconds) as read_limit:
         repository = read_repository(options.paths, renderer, only_given=bool(upgrade_from))
         repository.require_manifests(options.paths)
         if upgrade_from:
@@ -110,7 +118,7 @@ def check_environments(
                 raise BadInput(each.message)
         name, manifests = prepared[0]
         upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
-    if reading.passed:
+    if read_limit.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
     if upgrade is None or any(each.obstacle is UnreadReason.INVALID for each in manifests.unread):
@@ -128,22 +136,23 @@ def _check_each_environment(
 ) -> CheckResult:
     results: list[tuple[str, CheckResult]] = []
     simulated: set[str] = set()
-    for number, (name, manifests) in enumerate(prepared):
-        own, focus, result = options, None, options.empty_result()
+    for index, (name, manifests) in enumerate(prepared):
+        env_options, focus, result = options, None, options.empty_result()
         if len(prepared) > 1:
-            renderer.on_environment(f"checking {name} ({number + 1} of {len(prepared)})")
+            renderer.on_environment(f"checking {name} ({index + 1} of {len(prepared)})")
             focus = None if options.is_custom else _unsimulated_objects(manifests, simulated)
             if (seconds := options.limit.seconds) is not None:  # an equal share of the rest
-                share = (options.ends - time.monotonic()) / (len(prepared) - number)
-                own = evolve(options, began=time.monotonic() + share - seconds)
-        if number and (time.monotonic() > options.ends or results[-1][1].result.interrupted):
+                share = (options.ends - time.monotonic()) / (len(prepared) - index)
+                # Move the start back, so that the full time limit ends after this share.
+                env_options = evolve(options, began=time.monotonic() + share - seconds)
+        if index and (time.monotonic() > options.ends or results[-1][1].result.interrupted):
             why = "it was not checked before the time limit or the interrupt"
             stopped = evolve(result.result, interrupted=results[-1][1].result.interrupted)
             empty = Manifests((), unread=manifests.unread)
             result = evolve(result, manifests=empty, not_hunted=why, result=stopped)
         elif manifests.objects or manifests.resources:
             try:
-                result = check_manifests(manifests, own, focus=focus)
+                result = check_manifests(manifests, env_options, focus=focus)
             except LocatedError as error:
                 if len(prepared) == 1:
                     raise
@@ -159,6 +168,7 @@ def _check_each_environment(
 
 
 def _undecided_if_empty(checked: CheckResult) -> CheckResult:
+    """Return the result as undecided if nothing was checked, since that must not pass."""
     has_subject = checked.upgrade or (loaded_extensions() and checked.result.episodes)
     if checked.workloads or checked.is_undecided or (has_subject and not checked.manifests.unread):
         return checked
@@ -172,13 +182,15 @@ def _unsimulated_objects(manifests: Manifests, simulated: set[str]) -> set[str] 
     """
     if manifests.of_kind("Node"):
         return None
-    around = dependency_graph_of(manifests).around
+    with_related = dependency_graph_of(manifests).around
     objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
-    own = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
-    whole = {name: digest_of(*map(own.get, sorted(around([name])))) for name in own}
-    new = {name for name, digest in whole.items() if digest not in simulated}
-    simulated.update(whole.values())
-    return None if len(new) == len(own) else new
+    digests = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
+    group_digests = {
+        name: digest_of(*map(digests.get, sorted(with_related([name])))) for name in digests
+    }
+    new = {name for name, digest in group_digests.items() if digest not in simulated}
+    simulated.update(group_digests.values())
+    return None if len(new) == len(digests) else new
 
 
 def merge_results(results: Sequence[tuple[str, CheckResult]]) -> CheckResult:
@@ -196,7 +208,7 @@ def merge_results(results: Sequence[tuple[str, CheckResult]]) -> CheckResult:
     gaps = [f"{name}: {each.not_hunted}" for name, each in with_content if each.not_hunted]
     if describe_unchecked_input(manifests):
         gaps.append(why_not_simulated(manifests))
-    hunts, days = [each.result for each in parts], [each.days for each in parts]
+    hunts, operations = [each.result for each in parts], [each.days for each in parts]
     return evolve(
         main,
         manifests=manifests,
@@ -213,12 +225,12 @@ def merge_results(results: Sequence[tuple[str, CheckResult]]) -> CheckResult:
         unseen=tuple(dict.fromkeys(kind for each in parts for kind in each.unseen)),
         not_hunted="; ".join(gaps),
         days=OperationsResult(
-            tuple(outcome for each in days for outcome in each.outcomes),
-            tuple(plan for each in days for plan in each.tried),
-            sum(each.possible for each in days),
-            any(each.is_at_rest for each in days),
-            all(each.is_whole for each in days),
-            sum(each.parts for each in days),
+            tuple(outcome for each in operations for outcome in each.outcomes),
+            tuple(plan for each in operations for plan in each.tried),
+            sum(each.possible for each in operations),
+            any(each.is_at_rest for each in operations),
+            all(each.is_whole for each in operations),
+            sum(each.parts for each in operations),
         ),
         upgrade="; ".join(f"{name}: {each.upgrade}" for name, each in results if each.upgrade),
         environments=tuple(name for name, each in results if each.manifests.objects),
@@ -229,17 +241,21 @@ def merge_results(results: Sequence[tuple[str, CheckResult]]) -> CheckResult:
 def _merge_findings(
     results: Sequence[tuple[str, CheckResult, Sequence[ManifestFinding]]],
 ) -> tuple[ManifestFinding, ...]:
+    """Merge equal findings, and add a line to each that names its environments."""
+    # Each value is a finding and its environments, in a dict that serves as an ordered set.
     found: dict[object, tuple[ManifestFinding, dict[str, None]]] = {}
     for name, checked, findings in results:
-        seen: Counter[object] = Counter()
+        occurrences: Counter[object] = Counter()
         for each in findings:
             place = object_index(checked.manifests).locate(each)
             key = each.identities, each.weight, each.evidence, place and (place.file, place.line)
-            seen[key] += 1
+            occurrences[key] += 1
             # An environment of plain directories is named after only one of them.
             is_plain = place and not place.release and not place.file.startswith(name)
-            where = str(Path(place.file).parent) if place and is_plain else name
-            found.setdefault((key, seen[key]), (evolve(each, place=place), {}))[1][where] = None
+            label = str(Path(place.file).parent) if place and is_plain else name
+            found.setdefault((key, occurrences[key]), (evolve(each, place=place), {}))[1][label] = (
+                None
+            )
     merged = []
     for finding, names in found.values():
         named, more = list(names)[:MAX_NAMED_ENVIRONMENTS], len(names) - MAX_NAMED_ENVIRONMENTS

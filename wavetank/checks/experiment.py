@@ -1,6 +1,6 @@
 """Experiments that reproduce a static finding: a small cluster and a sequence of steps.
 
-This module only defines values. :func:`reproduce_finding` runs them.
+This module only defines values. ``reproduce_finding`` runs them.
 """
 
 from __future__ import annotations
@@ -99,15 +99,17 @@ def drain_first_node(plane: ControlPlane) -> list[Action]:
 def request_service(service: Service, port: ServicePort) -> ExperimentStep:
     """Return a step in which a client sends the Service enough requests to reach each pod."""
     meta = service.metadata
-    to = format_destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
-    return lambda plane: [Ask(plane.nodes[0], to, nth) for nth in range(len(plane.pods) or 1)]
+    destination = format_destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
+    return lambda plane: [
+        Ask(plane.nodes[0], destination, nth) for nth in range(len(plane.pods) or 1)
+    ]
 
 
 def request_ingress(service: str, port: int | str) -> ExperimentStep:
     """Return a step in which an external client requests each Ingress path to this Service port."""
     return lambda plane: [
-        Browse(ingress_rule_url(way))
+        Browse(ingress_rule_url(route))
         for ingress in plane.objects(Ingress.kind)
-        for way in ingress_routes(ingress)
-        if (way.service, way.port) == (service, port)
+        for route in ingress_routes(ingress)
+        if (route.service, route.port) == (service, port)
     ]

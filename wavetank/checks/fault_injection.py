@@ -1,4 +1,7 @@
-"""The last phase of ``check``: a hunt with timelines and random faults in the whole cluster."""
+"""The last phase of ``check``: a hunt with timelines and random faults.
+
+A hunt is a search for violated invariants in many randomized runs of the whole cluster.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,10 @@ STEPS_PER_POD = 10
 
 TIMELINE_STEPS_PER_POD = 100
 MIN_TIMELINE_STEPS = 500
-"""With fewer steps per pod, or in all, hardly one timeline would end, so none is played."""
+"""The smallest step budget with which timelines are played.
+
+With fewer steps in all, or fewer than ``TIMELINE_STEPS_PER_POD`` per pod, hardly one would end.
+"""
 
 BUDGET_GRACE_SECONDS = 0.3
 """The seconds for which a run may exceed the budget before it is aborted."""
@@ -83,7 +89,7 @@ def run_hunt(
     )
     timelines = TimelineRuns() if has_timelines and not is_large_cluster(config) else None
 
-    def first(checker: Checker[Any]) -> Iterator[Run[Any]]:
+    def initial_runs(checker: Checker[Any]) -> Iterator[Run[Any]]:
         if not is_custom and steps < max(EPISODE_LENGTHS):
             run, random = Run(model, config, checker), Random(seed)
             sampler = ActionSampler(model, draw_swarm_weights(model, random, run.state))
@@ -91,7 +97,7 @@ def run_hunt(
 
     with time_limit(
         None if budget.seconds is None else budget.seconds + BUDGET_GRACE_SECONDS
-    ) as end:
+    ) as deadline:
         result = hunt(
             model,
             config,
@@ -100,6 +106,7 @@ def run_hunt(
             seed=seed,
             findings_max=MAX_HUNT_FINDINGS,
             on_progress=on_progress,
-            ground=SearchOptions(first=first, timelines=timelines),
+            ground=SearchOptions(first=initial_runs, timelines=timelines),
         )
-    return evolve(result, interrupted=False) if result is not None and end.passed else result
+    # Reaching the time limit is a normal end of the hunt, and is not reported as an interrupt.
+    return evolve(result, interrupted=False) if result is not None and deadline.passed else result

@@ -35,14 +35,15 @@ class FindingType(_FindingTypeFields):
     is_blocking = False  # not an item, because programs unpack the three names
 
     def __new__(cls, id: str, headline: str, name: str = "", *, is_blocking: bool = False) -> Self:
-        kind = super().__new__(cls, id, headline, name)
-        kind.is_blocking = is_blocking
-        return kind
+        instance = super().__new__(cls, id, headline, name)
+        instance.is_blocking = is_blocking
+        return instance
 
     def is_called(self, text: str) -> bool:
         """Return whether ``text`` is its id, headline, name or former SARIF rule id.
 
-        A violated invariant is also called by its present name and its former headline.
+        The type for a violated invariant also matches the invariant's present name, and the
+        headline with its former name.
         """
         names = [self.id, self.headline, self.name]
         if invariant := invariant_of_finding(self.name):
@@ -67,8 +68,8 @@ def finding_name_for(invariant: str) -> str:
 
 def invariant_of_finding(name: str) -> str | None:
     """Return the present name of the invariant that a finding is named after, if there is one."""
-    words, suffix, _ = name.partition(VIOLATION_SUFFIX)
-    return present_name(words.replace(" ", "_")) if suffix else None
+    prefix, suffix, _ = name.partition(VIOLATION_SUFFIX)
+    return present_name(prefix.replace(" ", "_")) if suffix else None
 
 
 def finding_type(name: str) -> FindingType:

@@ -75,7 +75,7 @@ class Remedy(Enum):
 class Fix:
     """A candidate suggestion: its ``text``, and its ``edits`` if it is mechanical.
 
-    ``cause`` is added to the story if the fix is chosen.
+    ``cause`` is added to the finding's explanation if the fix is chosen.
     """
 
     text: str
@@ -157,14 +157,14 @@ class ManifestFinding:
 
     def is_a(self, *kinds: FindingType) -> bool:
         """Return whether it is of one of these types."""
-        own = self.type.id
-        return any(own == each.id for each in kinds)
+        type_id = self.type.id
+        return any(type_id == each.id for each in kinds)
 
     @property
     def identity(self) -> tuple[str, str, str]:
         """Its type's id, its object and its subject, which no unrelated change affects."""
-        about = self.about or next(iter(self.mentions), "")
-        return self.type.id, about, self.subject or self.missing
+        object_name = self.about or next(iter(self.mentions), "")
+        return self.type.id, object_name, self.subject or self.missing
 
     @property
     def evidence(self) -> Hashable:
@@ -174,9 +174,9 @@ class ManifestFinding:
     @property
     def identities(self) -> frozenset[tuple[str, str, str]]:
         """The identity for each object that it stands for."""
-        kind, about, subject = self.identity
-        names = (about, *(() if self.about else self.mentions), *self.others)
-        return frozenset((kind, _with_namespace(name), subject) for name in names)
+        type_id, object_name, subject = self.identity
+        names = (object_name, *(() if self.about else self.mentions), *self.others)
+        return frozenset((type_id, _with_namespace(name), subject) for name in names)
 
     @property
     def type(self) -> FindingType:
@@ -185,7 +185,7 @@ class ManifestFinding:
 
     @property
     def others(self) -> tuple[str, ...]:
-        """The similar objects that this finding covers (:func:`describe_similar_objects`)."""
+        """The similar objects that it also stands for (see ``describe_similar_objects``)."""
         return tuple(
             n for line in self.story if isinstance(line, SimilarObjects) for n in line.names
         )
@@ -197,7 +197,10 @@ class ManifestFinding:
 
 
 def _with_namespace(title: str) -> str:
-    """Return ``Deployment default/web`` for that, and for the title ``Deployment web``."""
+    """Add the default namespace to a workload's title if it has none.
+
+    ``Deployment web`` becomes ``Deployment default/web``.
+    """
     kind, _, key = title.partition(" ")
     return f"{kind} default/{key}" if kind in _WORKLOAD_KINDS and "/" not in key else title
 
@@ -206,7 +209,7 @@ _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job"
 
 
 class SimilarObjects(str):
-    """A line of a story that abbreviates a list of objects, and keeps all their ``names``."""
+    """A line of an explanation that abbreviates a list of objects, and keeps all ``names``."""
 
     names: tuple[str, ...] = ()
 

@@ -56,10 +56,12 @@ class ReportEntry:
 
     - ``name``: the name of its type of finding.
     - ``lines``: the description.
+    - ``weight``: its severity.
     - ``place``: the source location of its object, or None if the input has no objects.
     - ``about``: the kind and key of its object, or "".
     - ``fix``: how to fix it.
-    - ``story``, ``is_verified``: a finding's explanation alone, and whether its fix was tried.
+    - ``story``: a finding's explanation, without the fix and the events.
+    - ``is_verified``: whether the fix was tried, and removed the finding.
     """
 
     name: str
@@ -92,10 +94,10 @@ def finding_of_counterexample(trace: Trace) -> ManifestFinding:
 def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
     """Yield all findings and counterexamples, errors first, and the input that was not read."""
     for unread in (*checked.invalid, *checked.skipped):
-        name, weight = UNREAD_INPUT_ENTRY_TYPES[unread.obstacle is UnreadReason.INVALID]
+        name, severity = UNREAD_INPUT_ENTRY_TYPES[unread.obstacle is UnreadReason.INVALID]
         fix = unread.fix or "correct the document"
         lines = f"{unread.title}: {unread.reason}", f"fix: {fix}"
-        yield ReportEntry(name, lines, weight, unread.place, unread.title, fix)
+        yield ReportEntry(name, lines, severity, unread.place, unread.title, fix)
     index = object_index(checked.manifests)
     findings = (*checked.causes, *map(finding_of_counterexample, checked.result.traces))
     for each in sorted(findings, key=lambda finding: finding.weight.rank):
@@ -121,25 +123,27 @@ def _unchecked_changes(checked: CheckResult) -> Iterator[tuple[str, str]]:
 def format_sarif(checked: CheckResult) -> str:
     """Return a SARIF 2.1.0 log with all that GitHub's code scanning requires."""
     by_rule: dict[str, list[ReportEntry]] = {}
-    seen: Counter[str] = Counter()
-    results, root, lengths = [], find_repository_root(), cache(_line_lengths)
-    first = STDIN_NAME if checked.paths[0] == "-" else checked.paths[0]
+    occurrences: Counter[str] = Counter()
+    results, root, line_lengths = [], find_repository_root(), cache(_line_lengths)
+    first_path = STDIN_NAME if checked.paths[0] == "-" else checked.paths[0]
     for each in report_entries(checked):
         kind = finding_type(each.name)
         by_rule.setdefault(kind.id, []).append(each)
         # It must not depend on the line, so that an alert survives edits to the file.
         fingerprint = sha256(ascii((kind.id, each.about)).encode()).hexdigest()[:16]
-        seen[fingerprint] += 1
-        where = _sarif_location(each.place or SourceLocation(first, 1, 1), root, lengths)
+        occurrences[fingerprint] += 1
+        location = _sarif_location(
+            each.place or SourceLocation(first_path, 1, 1), root, line_lengths
+        )
         results.append(
             {
                 "ruleId": kind.id,
                 "ruleIndex": list(by_rule).index(kind.id),
                 "level": SARIF_LEVELS[each.weight],
                 "message": _sarif_message(f"{kind.headline}: {each.text}"),
-                "locations": [{"physicalLocation": where}],
+                "locations": [{"physicalLocation": location}],
                 "partialFingerprints": {
-                    "primaryLocationLineHash": f"{fingerprint}:{seen[fingerprint]}"
+                    "primaryLocationLineHash": f"{fingerprint}:{occurrences[fingerprint]}"
                 },
             }
         )
@@ -170,6 +174,7 @@ def _sarif_message(text: str, limit: int | None = None) -> dict[str, str]:
     if "](" in text:
         escapes |= {each: f"\\{each}" for each in "\\[]"}
     parts = [escapes.get(each, each) for each in text]
+    # Truncate to ``limit`` without splitting an escape sequence.
     ends = accumulate(map(len, parts))
     return {"text": "".join(p for p, end in zip(parts, ends, strict=True) if end <= (limit or end))}
 
@@ -190,13 +195,13 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
         "defaultConfiguration": {"level": SARIF_LEVELS[first.weight]},
         "properties": {"tags": ["kubernetes", "reliability"]},
     }
-    if known := linter_checks_for(first.name):
-        rule["properties"]["linted_as"] = list(known)
+    if linter_checks := linter_checks_for(first.name):
+        rule["properties"]["linted_as"] = list(linter_checks)
     return rule
 
 
 def _sarif_location(
-    place: SourceLocation, root: Path, lengths: Callable[[str], list[int]]
+    place: SourceLocation, root: Path, line_lengths: Callable[[str], list[int]]
 ) -> dict[str, Any]:
     """Return a location relative to the repository's root.
 
@@ -207,7 +212,7 @@ def _sarif_location(
     if file == STDIN_NAME:
         file, line = (_find_helm_template(place.template), 1) if place.template else ("stdin", line)
     uri = quote(os.fsencode(Path(os.path.relpath(file, root)).as_posix()))
-    width = max(lengths(file)[line - 1 : line], default=0)
+    width = max(line_lengths(file)[line - 1 : line], default=0)
     region = {"startLine": line, "startColumn": 1, "endLine": line, "endColumn": max(width, 1) + 1}
     return {"artifactLocation": {"uri": uri}, "region": region}
 
@@ -222,10 +227,10 @@ def _line_lengths(file: str) -> list[int]:
 
 def _find_helm_template(template: str) -> str:
     """Return the path of a Helm template, whose name starts with that of its chart."""
-    inside = template.partition("/")[2]
+    path_in_chart = template.partition("/")[2]
     candidates = (
         *(Path(folder, template) for folder in ("", "charts", "helm", "deploy")),
-        *(Path(folder, inside) for folder in ("", "chart", "helm")),
+        *(Path(folder, path_in_chart) for folder in ("", "chart", "helm")),
     )
     return str(next(filter(os.path.isfile, candidates), template))
 

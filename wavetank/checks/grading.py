@@ -54,7 +54,10 @@ GRANTED_ASSUMPTIONS_BY_EXTENT = {
     InputCompleteness.RELEASE: _DEFAULT_GRANTED_ASSUMPTIONS - CLUSTER_ASSUMPTIONS,
     InputCompleteness.CHANGE: {*Assumption},
 }
-"""What is granted for each type of input. For the others, the input itself gives cause to doubt."""
+"""The assumptions that are taken as true, by how complete the input is.
+
+A finding that depends on any other assumption becomes a note.
+"""
 
 _NETWORK_POLICY_FINDING_IDS = (
     "network-policy-blocks-call",
@@ -89,7 +92,7 @@ INTERFERENCE_FINDING_IDS = (
     *_NETWORK_POLICY_FINDING_IDS,
     *_ADMISSION_FINDING_IDS,
 )
-"""The types in which objects get in each other's way, and which vanish if they never meet."""
+"""The types of finding in which objects conflict only if they are deployed together."""
 
 
 def grade_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
@@ -103,8 +106,10 @@ def grade_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFin
         finding = _with_missing_object_source(finding, manifests)
     if finding.supplier:
         kind, _, name = split_kind_and_key(finding.missing)
-        what = f"{finding.missing}, which" if name else f"a {kind} that"
-        line = f"{finding.about} needs {what} is not in the input; {finding.supplier} may supply it"
+        needed = f"{finding.missing}, which" if name else f"a {kind} that"
+        line = (
+            f"{finding.about} needs {needed} is not in the input; {finding.supplier} may supply it"
+        )
         finding = evolve(finding, suggestion="make sure that the cluster has it")
         return _downgrade_to_note(finding, line, Assumption.COMPLETE)
     if downgrade_if_routine(finding, manifests).weight is Severity.NOTE:
@@ -120,36 +125,41 @@ def grade_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFin
 
 
 def _downgrade_to_note(finding: ManifestFinding, line: str, *doubts: Assumption) -> ManifestFinding:
-    story = (line, *finding.story[1:])
-    return evolve(finding, story=story, weight=Severity.NOTE, experiment=None, doubts=doubts)
+    explanation = (line, *finding.story[1:])
+    return evolve(finding, story=explanation, weight=Severity.NOTE, experiment=None, doubts=doubts)
 
 
 def _with_missing_object_source(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
-    """Add what may supply the missing object, or what was meant: the strongest evidence counts."""
-    wanted = manifests, finding.missing, finding.about
+    """Return the finding with a ``supplier`` of the missing object, or the object ``meant``.
+
+    The strongest evidence decides which.
+    """
+    lookup_args = manifests, finding.missing, finding.about
     if finding.meant:
-        is_new = manifests.extent is InputCompleteness.CHANGE
-        if is_new:
+        is_change = manifests.extent is InputCompleteness.CHANGE
+        if is_change:
             return finding
         return evolve(
             finding,
-            supplier=find_unchecked_declaration(*wanted) or find_partly_read_release(*wanted),
+            supplier=find_unchecked_declaration(*lookup_args)
+            or find_partly_read_release(*lookup_args),
         )
-    if file := find_unlisted_file(*wanted):
+    if file := find_unlisted_file(*lookup_args):
         return evolve(
             finding,
             story=(*finding.story, f"{file} defines it, but no kustomization lists that file"),
             suggestion=f"add {Path(file).name} to the resources of its kustomization",
             meant=finding.missing,
-            supplier=find_unchecked_declaration(*wanted),
+            supplier=find_unchecked_declaration(*lookup_args),
         )
-    meant = find_intended_object(*wanted)
-    supplier = find_supplier(*wanted, by_name=bool(meant))
-    return evolve(finding, supplier=supplier, meant="" if supplier else meant)
+    intended = find_intended_object(*lookup_args)
+    supplier = find_supplier(*lookup_args, by_name=bool(intended))
+    return evolve(finding, supplier=supplier, meant="" if supplier else intended)
 
 
 def _input_assumptions(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
-    releases, kind = release_index_of(manifests), finding.type.id
+    """Yield the assumptions that follow from the input and the finding's objects."""
+    releases, type_id = release_index_of(manifests), finding.type.id
     resource = manifests.resource_for(finding.about)
     if (resource.title if resource else finding.about) in manifests.unapplied:
         yield Assumption.APPLIED
@@ -160,10 +170,14 @@ def _input_assumptions(finding: ManifestFinding, manifests: Manifests) -> Iterat
             *same_name_in_other_namespaces(manifests, finding.missing),
             *filter(None, (finding.meant,)),
         )
-        apart = [
+        in_other_namespace = [
             e for e in others if split_kind_and_key(e)[1] != split_kind_and_key(finding.missing)[1]
         ]
-        floating = [e for e in (finding.about, *apart) if apart and releases.is_floating(e)]
+        floating = [
+            e
+            for e in (finding.about, *in_other_namespace)
+            if in_other_namespace and releases.is_floating(e)
+        ]
         if floating and (
             manifests.extent is InputCompleteness.PARTIAL
             or any(map(releases.is_undeployed, floating))
@@ -176,18 +190,18 @@ def _input_assumptions(finding: ManifestFinding, manifests: Manifests) -> Iterat
             yield Assumption.COMPLETE
     if any(
         _has_unread_object_of_kind(manifests, each, finding)
-        for each in RESOLVING_KINDS_BY_FINDING.get(kind, ())
+        for each in RESOLVING_KINDS_BY_FINDING.get(type_id, ())
     ):
         yield Assumption.UNREAD
     if _may_be_deployed_separately(finding, manifests):
         yield Assumption.TOGETHER
     remedies = (
-        *RESOLVING_KINDS_BY_FINDING.get(kind, ()),
-        *_RESOLVING_FIELD_BY_FINDING.get(kind, ()),
+        *RESOLVING_KINDS_BY_FINDING.get(type_id, ()),
+        *_RESOLVING_FIELD_BY_FINDING.get(type_id, ()),
     )
     if any(may_be_added_at_admission(manifests, each) for each in remedies):
         yield Assumption.NO_MUTATION
-    if kind in ("drain-outage", "node-loss-outage") and _is_accidental_colocation(
+    if type_id in ("drain-outage", "node-loss-outage") and _is_accidental_colocation(
         finding, manifests
     ):
         yield Assumption.PLACEMENT
@@ -205,7 +219,7 @@ def _is_accidental_colocation(finding: ManifestFinding, manifests: Manifests) ->
 
 def _has_unread_object_of_kind(manifests: Manifests, kind: str, finding: ManifestFinding) -> bool:
     """Return whether the namespace has an object of this kind that is invalid or checked apart."""
-    about, namespace = finding.about, split_kind_and_key(finding.about)[1]
+    object_name, namespace = finding.about, split_kind_and_key(finding.about)[1]
     if any(
         split_kind_and_key(e.title)[:2] in ((kind, namespace), (kind, "")) for e in manifests.unread
     ):
@@ -214,14 +228,16 @@ def _has_unread_object_of_kind(manifests: Manifests, kind: str, finding: Manifes
         each.namespace == namespace and not each.is_invalid for each in manifests.unread
     ):
         return True
-    own = set(map(kind_and_key_of, manifests.of_kind(kind)))
-    others = [e for e in manifests.elsewhere.keys() - own if e.startswith(f"{kind} {namespace}/")]
+    checked_here = set(map(kind_and_key_of, manifests.of_kind(kind)))
+    others = [
+        e for e in manifests.elsewhere.keys() - checked_here if e.startswith(f"{kind} {namespace}/")
+    ]
     if kind == "HorizontalPodAutoscaler" and finding.mentions:  # it is named after its target
-        words = {
+        name_parts = {
             word for each in finding.mentions for word in split_kind_and_key(each)[2].split("-")
         }
-        others = [each for each in others if words & {*split_kind_and_key(each)[2].split("-")}]
-    return bool(others) and not release_index_of(manifests).is_floating(about)
+        others = [each for each in others if name_parts & {*split_kind_and_key(each)[2].split("-")}]
+    return bool(others) and not release_index_of(manifests).is_floating(object_name)
 
 
 def _may_be_deployed_separately(finding: ManifestFinding, manifests: Manifests) -> bool:
@@ -238,8 +254,8 @@ def _may_be_deployed_separately(finding: ManifestFinding, manifests: Manifests) 
         secrets = generated_secrets(manifests)
         used = [each for each in objects if each.kind not in IMPLICIT_DEPENDENCY_KINDS]
         used += (e.source for o in objects for e in secrets.get(kind_and_key_of(o), ()))
-        is_loose = releases.place_of(finding.about) and not releases.of(finding.about)
-        return bool(is_loose) and any(map(releases.is_deployed, used))
+        is_outside_releases = releases.place_of(finding.about) and not releases.of(finding.about)
+        return bool(is_outside_releases) and any(map(releases.is_deployed, used))
     involved = (finding.about, finding.subject, *finding.mentions, *objects)
     if len({releases.is_deployed(each) for each in involved if releases.place_of(each)}) > 1:
         return True

@@ -31,7 +31,7 @@ class HuntOptions:
 
     - ``faults``: the maximum occurrences of each fault in a run, by name.
     - ``max_user_operations``: the maximum number of user operations in a run.
-    - ``warm_up``: the number of fair rounds before a run begins.
+    - ``warm_up``: the number of fair rounds (in which all components run) before a run begins.
     - ``restrictions``: limits on the hunt, which is then the only place where the user's own
       invariants are checked.
     """
@@ -42,12 +42,12 @@ class HuntOptions:
     restrictions: Restrictions = UNRESTRICTED
 
     def __attrs_post_init__(self) -> None:
-        for name, value, most in (
+        for name, value, maximum in (
             ("max-user-operations", self.max_user_operations, MAX_USER_OPERATIONS),
             ("warm-up", self.warm_up, MAX_WARM_UP),
         ):
-            if value is not None and not 0 <= value <= most:
-                raise BadInput(f"--{name} {value}: expected a number from 0 to {most:,}")
+            if value is not None and not 0 <= value <= maximum:
+                raise BadInput(f"--{name} {value}: expected a number from 0 to {maximum:,}")
 
     def of(self, config: KubeConfig) -> KubeConfig:
         """Return the configuration with these overrides."""

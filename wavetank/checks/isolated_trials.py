@@ -62,6 +62,7 @@ class IsolatedTrial:
 
 def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTrial]:
     """Yield the trials worth running for single workloads of these manifests."""
+    # The autoscaled workloads whose manifest also sets ``replicas``, as (key, name, item).
     scaled = (
         (
             (each.template_of.spec.replicas, *_autoscaler_settings(autoscaler_of(manifests, each))),
@@ -76,12 +77,12 @@ def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTr
             yield evolve(trial, others=others)
     for (budget, workload), others in group_similar(_budgets_with_workloads(manifests)):
         yield evolve(_unready_drain_trial(config, budget, workload), others=others)
-    runs = (
+    jobs = (
         (_termination_settings(obj), kind_and_key_of(obj), obj)
         for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
         if controller_of(obj) is None and not obj.spec.suspend and not _has_job_end_annotation(obj)
     )
-    for obj, others in group_similar(runs):
+    for obj, others in group_similar(jobs):
         yield IsolatedTrial(
             build_small_cluster_config(config, (_as_hanging_job(obj),)),
             RoutineOperation(OperationKind.RUN),
@@ -93,10 +94,10 @@ def group_similar(
     some: Iterable[tuple[Hashable, str, Any]],
 ) -> Iterator[tuple[Any, tuple[str, ...]]]:
     """Group (key, name, item) triples by key. Yield each group's first item and the other names."""
-    alike: dict[Hashable, list[tuple[str, Any]]] = {}
-    for sort, name, thing in some:
-        alike.setdefault(sort, []).append((name, thing))
-    for (_, first), *others in alike.values():
+    groups: dict[Hashable, list[tuple[str, Any]]] = {}
+    for key, name, item in some:
+        groups.setdefault(key, []).append((name, item))
+    for (_, first), *others in groups.values():
         yield first, tuple(name for name, _ in others)
 
 
@@ -118,6 +119,10 @@ def _has_job_end_annotation(obj: Any) -> bool:
 
 
 def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
+    """Yield the budgets that can block the eviction of unready pods, for ``group_similar``.
+
+    The item of each triple is the PodDisruptionBudget and the first workload that it selects.
+    """
     for budget in manifests.of_kind("PodDisruptionBudget"):
         guarded = [
             w
@@ -125,24 +130,26 @@ def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, st
             if w.kind in POD_REPLACING_KINDS and w.replicas
         ]
         if guarded and budget.spec.rest.get("unhealthyPodEvictionPolicy") != "AlwaysAllow":
-            sort = evolve(budget.spec, selector=None), guarded[0].replicas
-            yield sort, kind_and_key_of(budget), (budget, guarded[0])
+            key = evolve(budget.spec, selector=None), guarded[0].replicas
+            yield key, kind_and_key_of(budget), (budget, guarded[0])
 
 
 def _unready_drain_trial(config: KubeConfig, budget: Any, workload: Workload) -> IsolatedTrial:
     """Return a trial that drains a node while the budget's pods never become ready."""
     # An init container with a bad image would keep the pod Pending, which no budget protects.
     owner = with_pod_spec(workload.as_scaled, evolve(workload.spec, init_containers=()))
-    small = build_small_cluster_config(
+    trial_config = build_small_cluster_config(
         config, (with_capped_replicas(owner, MAX_EXTRA_REPLICAS), budget), MAX_EXTRA_REPLICAS
     )
     images = {container.image for container in workload.spec.containers}
-    small = evolve(small, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)
+    trial_config = evolve(trial_config, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)
     description = (
         f"a node is drained while the pods of {kind_and_key_of(workload.template_of)} are unready"
     )
     return IsolatedTrial(
-        small, RoutineOperation(OperationKind.FAILING, said=description), step=drain_first_node
+        trial_config,
+        RoutineOperation(OperationKind.FAILING, said=description),
+        step=drain_first_node,
     )
 
 
@@ -150,24 +157,24 @@ def _reapply_trials(
     manifests: Manifests, config: KubeConfig, workload: Workload
 ) -> Iterator[IsolatedTrial]:
     """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
-    wanted = workload.template_of
+    manifest = workload.template_of
     scaler = autoscaler_of(manifests, workload)
     is_keda = manifests.resource_for(kind_and_key_of(scaler)) is not None
-    if not (wanted.spec.replicas or is_keda):
+    if not (manifest.spec.replicas or is_keda):
         return  # 0 replicas turn a HorizontalPodAutoscaler off
-    most = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)
-    busy = with_cpu_load(wanted, scaler, most)
-    if busy is None:  # its metrics are not modelled, so only minReplicas is certain
-        busy, pods = wanted, scaler.spec.min_replicas
+    max_pods = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)
+    under_load = with_cpu_load(manifest, scaler, max_pods)
+    if under_load is None:  # its metrics are not modelled, so only minReplicas is certain
+        under_load, pods = manifest, scaler.spec.min_replicas
     else:
-        pods = most
-    if wanted.spec.replicas >= pods:
+        pods = max_pods
+    if manifest.spec.replicas >= pods:
         return
-    scaled = evolve(busy, spec=evolve(busy.spec, replicas=pods))
-    small = build_small_cluster_config(config, (scaled, scaler))
-    name = kind_and_key_of(wanted)
+    scaled = evolve(under_load, spec=evolve(under_load.spec, replicas=pods))
+    trial_config = build_small_cluster_config(config, (scaled, scaler))
+    name = kind_and_key_of(manifest)
     yield IsolatedTrial(
-        evolve(small, edits=(busy,), warm_up=WARM_UP_ROUNDS),
+        evolve(trial_config, edits=(under_load,), warm_up=WARM_UP_ROUNDS),
         RoutineOperation(OperationKind.APPLY, (Apply(f"{name}#2"),), "its manifest is reapplied"),
     )
 
@@ -175,8 +182,8 @@ def _reapply_trials(
 def _as_hanging_job(obj: Any) -> Any:
     """Return the Job, or the CronJob scheduled every minute, with containers that never exit."""
     if isinstance(obj, CronJob):
-        inner = obj.spec.job_template
-        template = evolve(inner, spec=_with_hanging_containers(inner.spec))
+        job_template = obj.spec.job_template
+        template = evolve(job_template, spec=_with_hanging_containers(job_template.spec))
         spec = evolve(obj.spec, schedule="* * * * *", time_zone=None, job_template=template)
         return evolve(obj, spec=spec)
     return evolve(obj, spec=_with_hanging_containers(obj.spec))

@@ -23,6 +23,7 @@ ChecksByTool = Mapping[str, tuple[str, ...]]
 def _checks_by_linter(
     kube_linter: str = "", kube_score: str = "", polaris: str = ""
 ) -> ChecksByTool:
+    """Return the checks by linter, from a space-separated list for each."""
     by_tool = {KUBE_LINTER: kube_linter, KUBE_SCORE: kube_score, POLARIS: polaris}
     return {tool: tuple(names.split()) for tool, names in by_tool.items() if names}
 
@@ -93,7 +94,10 @@ CHECKS_BY_FINDING: Mapping[str, ChecksByTool] = {
         "pod-topology-spread-constraints",
     ),
 }
-"""By finding, the linter checks meant to prevent it. A simulation or static check confirms them."""
+"""By the ``name`` of a finding, the linter checks meant to prevent it.
+
+A simulation or static check confirms them.
+"""
 
 FIELD_BY_CHECK: Mapping[str, str] = {
     check: blamed
@@ -120,8 +124,9 @@ FIELD_BY_CHECK: Mapping[str, str] = {
     }.items()
     for check in checks.split()
 }
-"""The field or kind that a finding must blame to confirm a check. Most findings have several
-causes.
+"""The field or kind that a finding must blame to confirm a linter check.
+
+Most findings have several causes.
 """
 
 HARMLESS_CHECKS: ChecksByTool = _checks_by_linter(
@@ -160,8 +165,9 @@ POLICY_CHECKS: ChecksByTool = _checks_by_linter(
 
 
 def linter_checks_for(cause: str) -> tuple[str, ...]:
-    """Return the linter checks for a headline, such as ``kube-score/deployment-replicas``, if
-    any.
+    """Return the linter checks for the finding with the name ``cause``, if there are any.
+
+    Each has the form ``kube-score/deployment-replicas``.
     """
     name = cause.removesuffix(GENERATED_NODES_SUFFIX)
     return tuple(
@@ -173,11 +179,12 @@ def linter_checks_for(cause: str) -> tuple[str, ...]:
 
 def confirmed_linter_checks(cause: ManifestFinding) -> tuple[str, ...]:
     """Return the linter checks for this finding that concern a field which it blames."""
+    # None admits the checks that are not tied to a field.
     blamed = (None, *cause.blames)
     return tuple(
-        c
-        for c in linter_checks_for(cause.name)
-        if FIELD_BY_CHECK.get(c.partition("/")[2]) in blamed
+        check
+        for check in linter_checks_for(cause.name)
+        if FIELD_BY_CHECK.get(check.partition("/")[2]) in blamed
     )
 
 
@@ -189,15 +196,15 @@ def linter_verdicts(causes: Iterable[ManifestFinding], *, is_whole: bool) -> dic
 
     ``is_whole``: whether everything was simulated. If not, no check is called harmless.
     """
-    found = {
+    verdicts = {
         f"{tool}/{check}": HARMLESS if is_whole else NOT_EXPLORED
         for checks in (*CHECKS_BY_FINDING.values(), HARMLESS_CHECKS)
         for tool, names in checks.items()
         for check in names
     }
-    for cause in causes:
-        found |= dict.fromkeys(confirmed_linter_checks(cause), f"{CONFIRMED}: {cause.name}")
-    return dict(sorted(found.items()))
+    for finding in causes:
+        verdicts |= dict.fromkeys(confirmed_linter_checks(finding), f"{CONFIRMED}: {finding.name}")
+    return dict(sorted(verdicts.items()))
 
 
 FORMER_CHECK_NAMES = {

@@ -66,6 +66,7 @@ DEFAULT_FIELDS_BY_FINDING = WORKLOAD_FIELDS_BY_FINDING | {
 """For a finding without a ``field_path``, by id: the first of these fields that is set is used."""
 
 _OBJECT_MENTION_PATTERN = re.compile(r"\b(?=([A-Z][A-Za-z]+ [a-z0-9](?:[\w./-]*\w)?))")
+"""Matches ``Kind name`` or ``Kind namespace/name``. The lookahead lets matches overlap."""
 
 
 class ObjectIndex:
@@ -105,8 +106,8 @@ class ObjectIndex:
 
         A user's invariant yields plain text, so that is searched for the objects' names.
         """
-        stated = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
-        found = next(filter(None, map(self.named, stated)), None)
+        names = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
+        found = next(filter(None, map(self.named, names)), None)
         is_built_in = any(
             each.name == invariant and not is_user_declared(each) for each in declared_invariants()
         )
@@ -146,9 +147,9 @@ class ObjectIndex:
         subject = self.subject(finding)
         if finding.field_path or finding.type.id not in WORKLOAD_FIELDS_BY_FINDING:
             return subject
-        behind = self.workloads_behind(subject)
-        named = (obj for obj in behind if kind_and_key_of(obj) in finding.mentions)
-        return next(named, behind[0] if behind else subject)
+        workloads = self.workloads_behind(subject)
+        named = (obj for obj in workloads if kind_and_key_of(obj) in finding.mentions)
+        return next(named, workloads[0] if workloads else subject)
 
     def place_of(self, obj: Any, fields: Iterable[str] = ()) -> SourceLocation | None:
         """Return the location of the first of these fields that is set, or of the object.
@@ -178,12 +179,19 @@ class ObjectIndex:
         """Return the location of the finding, or None if the input has no objects."""
         if finding.place is not None:
             return finding.place
-        obj, custom = self.to_change(finding), self._resources.get(finding.about)
-        usual = self.place_of(obj, DEFAULT_FIELDS_BY_FINDING.get(finding.type.id, ()))
+        obj, resource_place = self.to_change(finding), self._resources.get(finding.about)
+        default_place = self.place_of(obj, DEFAULT_FIELDS_BY_FINDING.get(finding.type.id, ()))
         place = (
-            custom if custom and (finding.field_path or not self.named(finding.about)) else usual
+            resource_place
+            if resource_place and (finding.field_path or not self.named(finding.about))
+            else default_place
         )
-        if finding.field_path and (custom or obj) and place is not None and place.tree is not None:
+        if (
+            finding.field_path
+            and (resource_place or obj)
+            and place is not None
+            and place.tree is not None
+        ):
             path = finding.field_path
             return evolve(place, line=place.tree.line_of(path), path=path)
         return place
@@ -205,7 +213,7 @@ def object_index(manifests: Manifests) -> ObjectIndex:
 def format_location(place: SourceLocation, *, with_template: bool = True) -> str:
     """Format a location as ``file:line``, followed by its Helm template if it has one."""
     file = "<stdin>" if place.file == STDIN_NAME else place.file
-    is_other = not file.endswith(place.template[place.template.rfind("/") :])
-    is_named = with_template and place.template and (is_other or not place.release)
-    template = f" ({place.template})" if is_named else ""
+    is_other_file = not file.endswith(place.template[place.template.rfind("/") :])
+    shows_template = with_template and place.template and (is_other_file or not place.release)
+    template = f" ({place.template})" if shows_template else ""
     return f"{file}:{place.line}{template}"

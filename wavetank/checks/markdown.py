@@ -36,6 +36,7 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
         lines += (*_format_group(group), "")
     for group in list(groups.values())[len(shown) :]:
         lines.append(_format_one_line(group))
+    # The slice drops the leading blank line if the last line is blank already.
     lines += ["", "**Coverage**", ""][not lines[-1] :]
     lines += (
         f"- {label.capitalize()}: {_escape_markdown(text)}"
@@ -46,15 +47,15 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
 
 def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:
     new = "new " * (checked.change is not None)
-    weights = [each.weight for each in entries if each.weight.is_decided]
-    counts = list(count_by_severity(weights, new))
-    if any(each.reaches(fail_on) for each in weights):
+    severities = [each.weight for each in entries if each.weight.is_decided]
+    counts = list(count_by_severity(severities, new))
+    if any(each.reaches(fail_on) for each in severities):
         return f"failed, {', '.join(counts)}"
     if checked.is_undecided or checked.result.interrupted:
         return f"undecided, part of the {'change' if new else 'input'} was not checked"
     counts += pass_verdict_caveats(checked)
-    empty = checked.change and checked.change.why_empty
-    return empty or ", ".join((f"no {new}errors", *counts))
+    why_empty = checked.change and checked.change.why_empty
+    return why_empty or ", ".join((f"no {new}errors", *counts))
 
 
 def _format_heading(entry: ReportEntry) -> str:
@@ -63,7 +64,10 @@ def _format_heading(entry: ReportEntry) -> str:
 
 
 def _format_one_line(entries: Sequence[ReportEntry]) -> str:
-    """Return one line. A headline alone would state as a fact what a note only suspects."""
+    """Return one line for all entries of a type.
+
+    A note shows its explanation, since the headline would state as a fact what it only suspects.
+    """
     first, names = entries[0], format_first_names([each.about for each in entries if each.about])
     if first.weight is not Severity.NOTE or not first.story:
         return f"- {_format_heading(first)}" + f": {_escape_markdown(names)}" * bool(names)
@@ -81,20 +85,23 @@ def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
     fixes = [
         f"Fix{' (tried, and it works)' * e.is_verified}: {_escape_markdown(e.fix)}" for e in shown
     ]
-    is_shared = len(set(fixes)) == 1
+    has_same_fix = len(set(fixes)) == 1
     for each, fix in zip(shown, fixes, strict=True):
-        where = format_location(each.place, with_template=False) if each.place else "input"
-        lines = (each.story or each.lines[:1])[: None if each is shown[0] or not is_shared else 1]
-        story = "; ".join(line.rstrip(":") for line in lines if line)
-        yield f"- {_code_span(where)}: {_escape_markdown(story)}"
-        if not is_shared:
+        location = format_location(each.place, with_template=False) if each.place else "input"
+        # If all have the same fix, only the first entry is explained in full.
+        lines = (each.story or each.lines[:1])[
+            : None if each is shown[0] or not has_same_fix else 1
+        ]
+        explanation = "; ".join(line.rstrip(":") for line in lines if line)
+        yield f"- {_code_span(location)}: {_escape_markdown(explanation)}"
+        if not has_same_fix:
             yield f"  - {fix}"
     if rest := entries[MAX_PER_TYPE:]:
         yield (
             f"- And {len(rest):,} more: "
             f"{_escape_markdown(format_first_names([each.about for each in rest]))}"
         )
-    if is_shared:
+    if has_same_fix:
         yield from ("", fixes[0])
 
 

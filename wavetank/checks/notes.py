@@ -1,7 +1,8 @@
-"""Groups the findings of severity note into the notes that a text report prints and counts.
+"""Groups the findings of severity note, as a text report prints and counts them.
 
 A note covers all workloads with one type of finding. All outages that follow from having a single
-pod are one note. It is printed on one line or two, and gives up its location before any name.
+pod are one note. It is printed on one line or two. If it is too long, its location is omitted
+before any workload's name is.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ MAX_OVERFLOW_COLUMNS = 60
 """The columns by which the two lines of a note may exceed the width, rather than omit a name."""
 
 MAX_NAMES = 50
-"""More names than fit on two lines."""
+"""The most names in a shortened note, which is more than fit on two lines."""
 
 
 @frozen
@@ -86,20 +87,21 @@ def format_note(note: Note, manifests: Manifests, width: int) -> list[str]:
     wording = _single_pod_note_text(by_name) if note.is_one_pod else _routine_note_text(by_name)
     ending = f"fix: {wording.fix} [{note.ids}]"
     place = index.locate(note.findings[0])
-    starts = ["note: "]
+    prefixes = ["note: "]
     if place is not None and place.file != STDIN_NAME and len(by_name) == 1:
-        starts.insert(0, f"note: {format_location(place, with_template=False)}: ")
+        prefixes.insert(0, f"note: {format_location(place, with_template=False)}: ")
     statements = _shortened_statements(wording, len(by_name))
-    complete = list(islice(statements, 2))
+    with_all_names = list(islice(statements, 2))
+    # Try all names at the normal width, then wider lines, and only then fewer names.
     attempts = chain(
-        product(complete, (width,)),
-        product(complete[-1:], range(width, width + MAX_OVERFLOW_COLUMNS, 10)),
-        product(chain(complete[-1:], statements), (width + MAX_OVERFLOW_COLUMNS,)),
+        product(with_all_names, (width,)),
+        product(with_all_names[-1:], range(width, width + MAX_OVERFLOW_COLUMNS, 10)),
+        product(chain(with_all_names[-1:], statements), (width + MAX_OVERFLOW_COLUMNS,)),
     )
     lines: list[str] = []
     for statement, columns in attempts:
         lines = min(
-            (_wrap_with_ending(start + statement, ending, columns) for start in starts), key=len
+            (_wrap_with_ending(prefix + statement, ending, columns) for prefix in prefixes), key=len
         )
         if len(lines) <= 2:
             break
@@ -146,9 +148,9 @@ def _wrap(text: str, indent: str, width: int) -> list[str]:
 def _workloads_of(finding: ManifestFinding, index: ObjectIndex) -> Iterator[Any]:
     """Yield the workloads that a finding covers, also through a Service or a budget."""
     for obj in filter(None, (index.subject(finding), *map(index.named, finding.others))):
-        behind = [w for w in index.workloads_behind(obj) if w.kind not in ("Job", "CronJob")]
-        named = [w for w in behind if kind_and_key_of(w) in finding.mentions]
-        yield from named or behind or (obj,)
+        selected = [w for w in index.workloads_behind(obj) if w.kind not in ("Job", "CronJob")]
+        named = [w for w in selected if kind_and_key_of(w) in finding.mentions]
+        yield from named or selected or (obj,)
 
 
 def _short_names(objects: Iterable[Any]) -> dict[str, str]:
@@ -169,7 +171,7 @@ class _NoteText(NamedTuple):
 
 
 def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
-    findings = [each for some in by_name.values() for each in some]
+    findings = [each for group in by_name.values() for each in group]
     note = ROUTINE_NOTES[findings[0].type.id]
     fix = note.fix
     if unprobed := [each for each in findings if "readinessProbe" in each.blames]:
@@ -186,34 +188,39 @@ def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
 
 def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     """Name the events that take the pods down, and advise by whether a workload holds state."""
-    counts = Counter(kind for some in by_name.values() for kind in {f.type.id for f in some})
+    counts = Counter(
+        type_id for group in by_name.values() for type_id in {f.type.id for f in group}
+    )
     events = [
-        (counts[kind], f"a {event}")
-        for kind, event in SINGLE_POD_OUTAGE_EVENTS.items()
-        if counts[kind]
+        (counts[type_id], f"a {event}")
+        for type_id, event in SINGLE_POD_OUTAGE_EVENTS.items()
+        if counts[type_id]
     ]
+    # The events that affect every workload are named first. The others follow with a count.
     common = " or ".join(event for count, event in events if count == len(by_name))
     also = " also" * bool(common)
     partial = ", ".join(f"{n:,}{also} in {event}" for n, event in events if n < len(by_name))
     problem = f"{'has' if len(by_name) == 1 else 'have'} one pod and would be down"
     problem += f" in {common}" * bool(common) + f" ({partial})" * bool(partial)
     names: dict[str, list[str]] = {}
-    advice = []
+    stateless_remedies = []
     for name, findings in sorted(by_name.items()):
-        own = {remedy for each in findings for remedy in each.remedies}
-        holds_state = Remedy.ACCEPT in own
+        remedies = {remedy for each in findings for remedy in each.remedies}
+        holds_state = Remedy.ACCEPT in remedies
         names.setdefault("stateful" if holds_state else "stateless", []).append(name)
-        advice += [own] * (not holds_state)
-    if not advice:
+        stateless_remedies += [remedies] * (not holds_state)
+    if not stateless_remedies:
         return _NoteText(problem, "accept the outage, or use the application's replication", names)
     if len(names) > 1:
         return _NoteText(problem, "replicate the stateless, accept the rest", names)
-    if any(Remedy.MAKE_ROOM in each for each in advice):
+    if any(Remedy.MAKE_ROOM in each for each in stateless_remedies):
         return _NoteText(problem, "accept the outage, or make room for a second pod", names)
-    if all(Remedy.SURGE in each for each in advice):
+    if all(Remedy.SURGE in each for each in stateless_remedies):
         return _NoteText(problem, "set maxSurge: 1, if two pods can run at once", names)
-    strategy = " with RollingUpdate" * any(Remedy.ROLLING_UPDATE in each for each in advice)
-    scaled = [Remedy.MIN_REPLICAS in each for each in advice]
+    strategy = " with RollingUpdate" * any(
+        Remedy.ROLLING_UPDATE in each for each in stateless_remedies
+    )
+    scaled = [Remedy.MIN_REPLICAS in each for each in stateless_remedies]
     fix = "run 2 replicas" + " (minReplicas, where autoscaled)" * any(scaled)
     fix = "set the autoscaler's minimum to 2" if all(scaled) else fix
     return _NoteText(problem, f"{fix}{strategy}, if stateless", names)
@@ -226,22 +233,26 @@ def _shortened_statements(wording: _NoteText, total: int) -> Iterator[str]:
         yield from (f"{names[0]} {wording.problem}" for names in groups.values())
         return
 
-    def statement(most: int, is_folded: bool) -> str:
+    def statement(max_names: int, is_folded: bool) -> str:
         parts = (
-            ", ".join(_fold_common_prefix(names[:most]) if is_folded else names[:most])
-            + f" and {len(names) - most:,} more" * (len(names) > most)
+            ", ".join(_fold_common_prefix(names[:max_names]) if is_folded else names[:max_names])
+            + f" and {len(names) - max_names:,} more" * (len(names) > max_names)
             + f" ({label})" * (len(groups) > 1)
             for label, names in groups.items()
         )
         return f"{total:,} workloads {wording.problem}: {', '.join(parts)}"
 
     yield statement(total, is_folded=False)
-    yield from (statement(most, is_folded=True) for most in range(min(total, MAX_NAMES), 0, -1))
+    yield from (
+        statement(max_names, is_folded=True) for max_names in range(min(total, MAX_NAMES), 0, -1)
+    )
 
 
 def _fold_common_prefix(names: Sequence[str]) -> list[str]:
     """Write the prefix that saves the most space once: ``shop-{api, web}``."""
-    prefixes = Counter(n[: at + 1] for n in names for at, c in enumerate(n[:-1]) if c in "-/")
+    prefixes = Counter(
+        n[: index + 1] for n in names for index, char in enumerate(n[:-1]) if char in "-/"
+    )
     prefix = max(prefixes, key=lambda each: (prefixes[each] - 1) * len(each), default="")
     if prefixes[prefix] < 2:
         return list(names)

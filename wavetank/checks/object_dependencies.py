@@ -40,8 +40,8 @@ def _dependency_edges(manifests: Manifests) -> Iterator[tuple[str, str]]:
             yield each.kind_and_key, kind_and_key_of(obj)
             yield kind_and_key_of(obj), each.kind_and_key
     for obj in manifests.of_kind("HorizontalPodAutoscaler"):
-        to = obj.spec.scale_target_ref
-        target = f"{to.kind} {obj.metadata.namespace}/{to.name}"
+        target_ref = obj.spec.scale_target_ref
+        target = f"{target_ref.kind} {obj.metadata.namespace}/{target_ref.name}"
         yield from ((target, kind_and_key_of(obj)), (kind_and_key_of(obj), target))
     workloads = all_pod_sources(manifests)
     for each in workloads:
@@ -52,8 +52,8 @@ def _dependency_edges(manifests: Manifests) -> Iterator[tuple[str, str]]:
         for account in filter(None, ("default", each.spec.rest.get("serviceAccountName"))):
             yield name, f"ServiceAccount {each.namespace}/{account}"
         for term in affinity_of(each.spec):
-            near = (w for w in workloads if matches(term.label_selector, w.labels))
-            yield from ((name, other.kind_and_key) for other in near)
+            matching = (w for w in workloads if matches(term.label_selector, w.labels))
+            yield from ((name, other.kind_and_key) for other in matching)
     for obj in manifests.of_kind("CustomResourceDefinition"):
         custom = manifests.of_kind(f"{obj.spec.names.kind}.{obj.spec.group}")
         yield from ((kind_and_key_of(each), kind_and_key_of(obj)) for each in custom)
@@ -73,8 +73,8 @@ class ObjectDependencyGraph:
     def dependents(self, names: Collection[str]) -> set[str]:
         """Return the objects that need one of these."""
         objects = filter(None, map(self._objects.get, names))
-        spaces = {namespace_of(obj) for obj in objects if obj.kind in IMPLICIT_DEPENDENCY_KINDS}
-        found = {w.kind_and_key for w in self._workloads if spaces & {"", w.namespace}}
+        namespaces = {namespace_of(obj) for obj in objects if obj.kind in IMPLICIT_DEPENDENCY_KINDS}
+        found = {w.kind_and_key for w in self._workloads if namespaces & {"", w.namespace}}
         return found | {name for name, needs in self._needs.items() if not needs.isdisjoint(names)}
 
     def around(self, names: Iterable[str], *, with_competitors: bool = True) -> set[str]:
@@ -82,37 +82,37 @@ class ObjectDependencyGraph:
 
         ``with_competitors`` adds the workloads that share a quota, or the user's nodes, with them.
         """
-        found, left = set[str](), list(names)
-        while left:
-            if (name := left.pop()) not in found:
+        found, pending = set[str](), list(names)
+        while pending:
+            if (name := pending.pop()) not in found:
                 found.add(name)
-                left += self._needs.get(name, ())
+                pending += self._needs.get(name, ())
         objects = list(filter(None, map(self._objects.get, found)))
-        spaces = {"", *(obj.metadata.namespace for obj in objects)}
-        ambient = [
+        namespaces = {"", *(obj.metadata.namespace for obj in objects)}
+        implicit = [
             obj
             for kind in IMPLICIT_DEPENDENCY_KINDS
             for obj in self._manifests.of_kind(kind)
-            if namespace_of(obj) in spaces
+            if namespace_of(obj) in namespaces
         ]
-        limits = [kind_and_key_of(o) for o in ambient if o.kind in ("Node", "ResourceQuota")]
+        limits = [kind_and_key_of(o) for o in implicit if o.kind in ("Node", "ResourceQuota")]
         if with_competitors and limits and any(map(representative_pod, objects)):
             return self.around(found | self.dependents(limits), with_competitors=False)
-        return found | set(map(kind_and_key_of, ambient))
+        return found | set(map(kind_and_key_of, implicit))
 
 
 @memoize_last_call
 def dependency_graph_of(manifests: Manifests) -> ObjectDependencyGraph:
-    """Return the index of these manifests, which is built once."""
+    """Return the dependency graph of these manifests, which is built once."""
     return ObjectDependencyGraph(manifests)
 
 
 def restrict_manifests(manifests: Manifests, names: Collection[str]) -> Manifests:
     """Return the manifests with only these objects. Custom resources remain as they are written."""
-    kept = [n for n, obj in enumerate(manifests.objects) if kind_and_key_of(obj) in names]
+    kept = [index for index, obj in enumerate(manifests.objects) if kind_and_key_of(obj) in names]
     return evolve(
         manifests,
-        objects=tuple(manifests.objects[n] for n in kept),
-        places=tuple(manifests.places[n] for n in kept if manifests.places),
+        objects=tuple(manifests.objects[index] for index in kept),
+        places=tuple(manifests.places[index] for index in kept if manifests.places),
         stand_ins=tuple(each for each in manifests.stand_ins if each.title in names),
     )

@@ -68,7 +68,10 @@ from wavetank.model.api.workloads import Deployment
 
 @frozen
 class _FindingTemplate:
-    """The wording of a failure: the finding's ``type``, its ``suggestion`` and its ``weight``."""
+    """The parts of a finding that follow from the type of failure.
+
+    The fields are those of ``ManifestFinding``, where ``weight`` is the severity.
+    """
 
     type: FindingType
     suggestion: str
@@ -190,62 +193,71 @@ def merge_findings(
     causes: Sequence[ManifestFinding], outcomes: Sequence[OperationFailure]
 ) -> Iterator[ManifestFinding]:
     """Yield the static findings with their reproductions, then what only a simulation found."""
-    left = {(_template_for_failure(outcome).name, outcome.about): outcome for outcome in outcomes}
-    stuck = {
+    unmatched = {
+        (_template_for_failure(failure).name, failure.about): failure for failure in outcomes
+    }
+    never_ready = {
         each.about: each
         for each in outcomes
         if _template_for_failure(each).type == PODS_NEVER_READY
     }
     for cause in causes:
-        outcome = left.pop((cause.name, cause.about), None)
+        failure = unmatched.pop((cause.name, cause.about), None)
         if cause.is_a(PODS_UNSCHEDULABLE):
-            mentioned = (each for name, each in stuck.items() if name in cause.mentions)
+            mentioned = (each for name, each in never_ready.items() if name in cause.mentions)
             # In a run, another pod may take the capacity that was counted for a DaemonSet.
-            daemons = (each for name, each in stuck.items() if name.startswith(DaemonSet.kind))
-            outcome = next(mentioned, next(daemons, None))
-        if outcome is None or cause.shown is not None:
+            daemons = (
+                each for name, each in never_ready.items() if name.startswith(DaemonSet.kind)
+            )
+            failure = next(mentioned, next(daemons, None))
+        if failure is None or cause.shown is not None:
             yield cause
         else:
-            yield evolve(cause, shown=outcome.trace, happened=outcome.happened)
+            yield evolve(cause, shown=failure.trace, happened=failure.happened)
     reported = list(causes)
-    for outcome in left.values():
-        if not any(_finding_explains_failure(cause, outcome) for cause in reported):
-            reported.append(_finding_from_failure(outcome))
+    for failure in unmatched.values():
+        if not any(_finding_explains_failure(cause, failure) for cause in reported):
+            reported.append(_finding_from_failure(failure))
             yield reported[-1]
 
 
-def _finding_explains_failure(cause: ManifestFinding, outcome: OperationFailure) -> bool:
+def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure) -> bool:
     """Return whether the failure is only a consequence of a finding that is already reported."""
-    kind, is_same = outcome.plan.kind, cause.about == outcome.about
-    if is_same and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
+    kind, is_same_object = failure.plan.kind, cause.about == failure.about
+    if is_same_object and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
         return True
-    if outcome.invariant == "planned_node_drain_completes":
-        is_twice = cause.is_a(PDB_OVERLAP)
-        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED, DRAIN_DEPENDS_ON_OPERATOR))
-    if outcome.invariant == "service_keeps_ready_pod_during_operations":
+    if failure.invariant == "planned_node_drain_completes":
+        has_overlap = cause.is_a(PDB_OVERLAP)
+        return has_overlap or (
+            is_same_object and cause.is_a(DRAIN_BLOCKED, DRAIN_DEPENDS_ON_OPERATOR)
+        )
+    if failure.invariant == "service_keeps_ready_pod_during_operations":
         return (
-            is_same
+            is_same_object
             and kind in (OperationKind.ZONE, OperationKind.NODE, OperationKind.DRAINS)
             and cause.is_a(DRAIN_OUTAGE)
         )
-    if outcome.invariant != "workload_reaches_desired_ready_pods":
+    if failure.invariant != "workload_reaches_desired_ready_pods":
         return False
     if kind is OperationKind.REST and (
-        cause.is_a(CONTAINERS_FAILING) or (is_same and cause.is_a(MISSING_KEY))
+        cause.is_a(CONTAINERS_FAILING) or (is_same_object and cause.is_a(MISSING_KEY))
     ):
         return True
-    if kind is OperationKind.ROLLOUT and is_same and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
+    if kind is OperationKind.ROLLOUT and is_same_object and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
-    reasons, space = reasons_in(outcome.evidence), outcome.about.partition(" ")[2].partition("/")[0]
+    reasons, namespace = (
+        reasons_in(failure.evidence),
+        failure.about.partition(" ")[2].partition("/")[0],
+    )
     if FailureReason.REJECTED in reasons:
         is_its_quota = FailureReason.QUOTA in reasons and cause.about.startswith(
-            f"ResourceQuota {space}/"
+            f"ResourceQuota {namespace}/"
         )
-        return cause.is_a(QUOTA_REJECTS_PODS) and (is_same or is_its_quota)
+        return cause.is_a(QUOTA_REJECTS_PODS) and (is_same_object or is_its_quota)
     if cause.is_a(PVC_UNBOUND):
-        return any(cause.about in facts_of(each).objects for each in outcome.evidence)
+        return any(cause.about in facts_of(each).objects for each in failure.evidence)
     if cause.is_a(PVC_SHARED_ACROSS_NODES):
-        return is_same
+        return is_same_object
     return (
         kind is OperationKind.REST
         and cause.is_a(PODS_UNSCHEDULABLE)
@@ -253,20 +265,22 @@ def _finding_explains_failure(cause: ManifestFinding, outcome: OperationFailure)
     )
 
 
-def _template_for_failure(outcome: OperationFailure) -> _FindingTemplate:
-    if outcome.invariant == "workload_pods_are_not_replaced_endlessly":
+def _template_for_failure(failure: OperationFailure) -> _FindingTemplate:
+    if failure.invariant == "workload_pods_are_not_replaced_endlessly":
         return _FindingTemplate(
             POD_CHURN,
             "remove nodeName, so that the scheduler chooses a node that can admit the pods",
             Severity.WRONG
-            if outcome.plan.kind in (OperationKind.REST, OperationKind.ROLLOUT)
+            if failure.plan.kind in (OperationKind.REST, OperationKind.ROLLOUT)
             else Severity.WARNING,
             about_nodes=True,
         )
-    words = FINDING_TEMPLATES.get(
-        (outcome.plan.kind, outcome.invariant), _generic_template(outcome.invariant)
+    template = FINDING_TEMPLATES.get(
+        (failure.plan.kind, failure.invariant), _generic_template(failure.invariant)
     )
-    return _adapt_to_strategy(outcome.owner, words) if words.type == ROLLOUT_OUTAGE else words
+    return (
+        _adapt_to_strategy(failure.owner, template) if template.type == ROLLOUT_OUTAGE else template
+    )
 
 
 def _generic_template(invariant: str) -> _FindingTemplate:
@@ -277,50 +291,54 @@ def _generic_template(invariant: str) -> _FindingTemplate:
     )
 
 
-def _adapt_to_strategy(owner: Any, words: _FindingTemplate) -> _FindingTemplate:
+def _adapt_to_strategy(owner: Any, template: _FindingTemplate) -> _FindingTemplate:
     """Adapt the advice to the update strategy. With one pod an outage is only a warning."""
     if isinstance(owner, Deployment):
         if owner.spec.strategy.type != "Recreate":
-            return words
+            return template
         suggestion = "use strategy RollingUpdate, if old and new pods can run side by side"
-        return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
+        return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, StatefulSet) and owner.spec.replicas == 1:
         suggestion = (
             "run at least two replicas: a StatefulSet stops a pod before it starts the replacement"
         )
-        return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
+        return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
         suggestion = "set maxSurge: 1 and maxUnavailable: 0, if two of its pods can share a node"
         return evolve(
-            words, assumes=(Assumption.NODES,), suggestion=suggestion, weight=Severity.WARNING
+            template, assumes=(Assumption.NODES,), suggestion=suggestion, weight=Severity.WARNING
         )
     if isinstance(owner, DaemonSet):
         limits = owner.spec.update_strategy.rolling_update
         if limits is not None and limits.max_unavailable == "100%":  # its form of Recreate
             suggestion = "lower maxUnavailable, if old and new pods can run side by side"
-            return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
-    return words
+            return evolve(template, suggestion=suggestion, weight=Severity.WARNING)
+    return template
 
 
-def _adapt_to_evidence(outcome: OperationFailure, words: _FindingTemplate) -> _FindingTemplate:
+def _adapt_to_evidence(failure: OperationFailure, template: _FindingTemplate) -> _FindingTemplate:
     """Adapt the wording to what the pods wait for, which often does not depend on the nodes."""
-    reasons = reasons_in(outcome.evidence)
-    if words.type == DRAIN_BLOCKED:
+    reasons = reasons_in(failure.evidence)
+    if template.type == DRAIN_BLOCKED:
         return (
             BUDGET_WAITS_FOR_PODS if FailureReason.BUDGET_WAITS in reasons else BUDGET_WITHOUT_SCALE
         )
-    if words.type == DRAIN_OUTAGE and [each.replicas for each in _backend_workloads(outcome)] == [
-        1
-    ]:
-        return evolve(words, suggestion=f"run at least 2 replicas, and {ADD_BUDGET_ADVICE}")
-    is_at_rest = outcome.plan.kind is OperationKind.REST
-    allow = max_unavailable_advice(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
+    if template.type == DRAIN_OUTAGE and [
+        each.replicas for each in _backend_workloads(failure)
+    ] == [1]:
+        return evolve(template, suggestion=f"run at least 2 replicas, and {ADD_BUDGET_ADVICE}")
+    is_startup = failure.plan.kind is OperationKind.REST
+    strategy_advice = max_unavailable_advice(
+        failure.owner and getattr(failure.owner.spec, "replicas", 0)
+    )
     if FailureReason.QUOTA in reasons:
-        more = f", or {allow}" if outcome.plan.kind is OperationKind.ROLLOUT else ""
-        if _lacks_replica_sets(outcome):
-            more = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
+        suffix = f", or {strategy_advice}" if failure.plan.kind is OperationKind.ROLLOUT else ""
+        if _lacks_replica_sets(failure):
+            suffix = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
         return _FindingTemplate(
-            QUOTA_REJECTS_PODS if is_at_rest else words.type, f"raise the quota{more}", words.weight
+            QUOTA_REJECTS_PODS if is_startup else template.type,
+            f"raise the quota{suffix}",
+            template.weight,
         )
     if FailureReason.REJECTED in reasons:
         return _FindingTemplate(PODS_REJECTED, LIMIT_RANGE_ADVICE)
@@ -328,56 +346,54 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _FindingTemplate) -> _F
         return _FindingTemplate(
             PVC_UNBOUND, UNBOUND_CLAIM_ADVICE, assumes=(Assumption.NO_PROVISIONER,)
         )
-    if words.type == ROLLOUT_STUCK:
-        return evolve(words, suggestion=f"{allow}, or {words.suggestion}")
-    return words
+    if template.type == ROLLOUT_STUCK:
+        return evolve(template, suggestion=f"{strategy_advice}, or {template.suggestion}")
+    return template
 
 
-def _lacks_replica_sets(outcome: OperationFailure) -> bool:
-    return any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in outcome.evidence)
+def _lacks_replica_sets(failure: OperationFailure) -> bool:
+    return any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in failure.evidence)
 
 
-def _finding_from_failure(outcome: OperationFailure) -> ManifestFinding:
-    words = _adapt_to_evidence(outcome, _template_for_failure(outcome))
-    first = outcome.evidence[0]
-    operation = outcome.plan.sentence()
+def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
+    template = _adapt_to_evidence(failure, _template_for_failure(failure))
+    first = failure.evidence[0]
+    operation = failure.plan.sentence()
     when = f" when {operation}" if operation else ""
-    if outcome.plan.kind is OperationKind.RUN and outcome.about.startswith("CronJob "):
+    if failure.plan.kind is OperationKind.RUN and failure.about.startswith("CronJob "):
         when += " (simulated with a schedule of once a minute)"
     finding = ManifestFinding(
-        words.type,
-        (f"{first}{when}", *outcome.evidence[1:], *describe_similar_objects(outcome.others)),
-        words.suggestion,
-        words.weight,
-        about_nodes=words.about_nodes,
-        assumes=words.assumes,
-        about=outcome.about,
-        shown=outcome.trace,
-        happened=outcome.happened,
-        blames=_blamed_fields(outcome),
-        mentions=() if outcome.owner is None else (kind_and_key_of(outcome.owner),),
-        reasons=reasons_in(outcome.evidence),
-        operation=outcome.plan.kind,
-        remedies=(Remedy.RAISE_QUOTA,) * _lacks_replica_sets(outcome),
+        template.type,
+        (f"{first}{when}", *failure.evidence[1:], *describe_similar_objects(failure.others)),
+        template.suggestion,
+        template.weight,
+        about_nodes=template.about_nodes,
+        assumes=template.assumes,
+        about=failure.about,
+        shown=failure.trace,
+        happened=failure.happened,
+        blames=_blamed_fields(failure),
+        mentions=() if failure.owner is None else (kind_and_key_of(failure.owner),),
+        reasons=reasons_in(failure.evidence),
+        operation=failure.plan.kind,
+        remedies=(Remedy.RAISE_QUOTA,) * _lacks_replica_sets(failure),
     )
-    if words.type != PODS_REJECTED:
+    if template.type != PODS_REJECTED:
         return finding
-    objects = (obj for obj in outcome.trace.config.objects if kind_and_key_of(obj) == outcome.about)
+    objects = (obj for obj in failure.trace.config.objects if kind_and_key_of(obj) == failure.about)
     return with_rejection_first(finding, next(objects, None))
 
 
-def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:
-    """Return a Deployment's strategy type, or else the kinds of the workloads behind the
-    Service.
-    """
-    if isinstance(outcome.owner, Deployment):
-        return (outcome.owner.spec.strategy.type,)
-    return tuple(each.kind for each in _backend_workloads(outcome))
+def _blamed_fields(failure: OperationFailure) -> tuple[str, ...]:
+    """Return a Deployment's strategy type, or else the kinds of the Service's workloads."""
+    if isinstance(failure.owner, Deployment):
+        return (failure.owner.spec.strategy.type,)
+    return tuple(each.kind for each in _backend_workloads(failure))
 
 
-def _backend_workloads(outcome: OperationFailure) -> tuple[Workload, ...]:
-    objects = Manifests(outcome.trace.config.objects)
+def _backend_workloads(failure: OperationFailure) -> tuple[Workload, ...]:
+    objects = Manifests(failure.trace.config.objects)
     services = (
-        each for each in objects.of_kind("Service") if kind_and_key_of(each) == outcome.about
+        each for each in objects.of_kind("Service") if kind_and_key_of(each) == failure.about
     )
     return tuple(workload for each in services for workload in selected_workloads(objects, each))

@@ -58,8 +58,9 @@ class RoutineOperation:
     """One operation.
 
     - ``actions``: taken in order without a pause.
-    - ``said``: its description, or "".
-    - ``stands_for``: easier operations of the same shape, which are simulated only if this fails.
+    - ``said``: its description for reports. If it is empty, the actions are described.
+    - ``stands_for``: easier operations of the same shape (see ``workload_shapes``), which are
+      simulated only if this fails.
     """
 
     kind: OperationKind
@@ -74,10 +75,10 @@ class RoutineOperation:
 
 def plan_operations(plane: ControlPlane) -> Iterator[RoutineOperation]:
     """Yield the operations worth simulating in this cluster, the most common first."""
-    on, shapes = _pods_by_node(plane), workload_shapes(plane)
-    yield from _plan_drains(on)
+    owners_by_node, shapes = _pods_by_node(plane), workload_shapes(plane)
+    yield from _plan_drains(owners_by_node)
     yield from _plan_rollouts(plane, shapes)
-    yield from _plan_zone_losses(plane, on)
+    yield from _plan_zone_losses(plane, owners_by_node)
     yield from _plan_service_disruptions(plane, shapes)
     yield from _plan_scaling(plane)
 
@@ -92,29 +93,35 @@ def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
     return {node: tuple(sorted(owners)) for node, owners in found.items()}
 
 
-def _plan_drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperation]:
+def _plan_drains(owners_by_node: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperation]:
     """Yield one drain for each set of nodes whose pods have the same owners."""
-    seen = set()
-    for node, alike in on.items():
-        if alike and alike not in seen:
-            seen.add(alike)
+    planned = set()
+    for node, owners in owners_by_node.items():
+        if owners and owners not in planned:
+            planned.add(owners)
             yield RoutineOperation(OperationKind.DRAIN, (Drain(node),))
 
 
 def _representative_operations(
     operations: Iterable[tuple[RoutineOperation, Counter[str]]],
 ) -> Iterator[RoutineOperation]:
-    """Yield the operations whose demands no other covers, each standing for those it covers."""
-    numbered = sorted(enumerate(operations), key=lambda each: -each[1][1].total())
+    """Yield only the most demanding operations, with the others in their ``stands_for``.
+
+    Each operation comes with a count of what it demands. One stands for another if it demands at
+    least as much of everything.
+    """
+    largest_first = sorted(enumerate(operations), key=lambda each: -each[1][1].total())
     groups: dict[int, tuple[Counter[str], list[RoutineOperation]]] = {}
-    for number, (operation, demands) in numbered:
-        covering = (members for most, members in groups.values() if demands <= most)
+    for index, (operation, demands) in largest_first:
+        covering = (
+            members for group_demands, members in groups.values() if demands <= group_demands
+        )
         if (members := next(covering, None)) is None:
-            groups[number] = demands, [operation]
+            groups[index] = demands, [operation]
         else:
             members.append(operation)
-    for number in sorted(groups):
-        first, *others = groups[number][1]
+    for index in sorted(groups):
+        first, *others = groups[index][1]
         yield evolve(first, stands_for=tuple(others))
 
 
@@ -123,6 +130,7 @@ def _plan_rollouts(plane: ControlPlane, shapes: Mapping[str, str]) -> Iterator[R
     return _representative_operations(
         (
             RoutineOperation(OperationKind.ROLLOUT, (rollout_action(owner),)),
+            # The shape counts as a demand, so that a rollout only stands for those of its shape.
             total_pod_resources(owner) + Counter([shapes[kind_and_key_of(owner)]]),
         )
         for kind in WORKLOAD_KINDS
@@ -131,15 +139,16 @@ def _plan_rollouts(plane: ControlPlane, shapes: Mapping[str, str]) -> Iterator[R
 
 
 def _plan_scaling(plane: ControlPlane) -> Iterator[RoutineOperation]:
-    """Yield a scale-up of each autoscaled workload to its maximum, and one scale-down of the
-    others.
+    """Yield a scale-up of each autoscaled workload, and one scale-down of all the others.
+
+    A scale-up goes to ``maxReplicas``, but at most to ``MAX_PEAK_REPLICAS``.
     """
     max_replicas = {
-        f"{to.kind} {each.metadata.namespace}/{to.name}": each.spec.max_replicas
+        f"{ref.kind} {each.metadata.namespace}/{ref.name}": each.spec.max_replicas
         for each in plane.objects(HorizontalPodAutoscaler.kind)
-        for to in (each.spec.scale_target_ref,)
+        for ref in (each.spec.scale_target_ref,)
     }
-    fewer = []
+    scale_downs = []
     for owner in (*plane.objects(Deployment.kind), *plane.objects(StatefulSet.kind)):
         name, replicas = rollout_action(owner).deployment, owner.spec.replicas
         peak = min(max_replicas.get(kind_and_key_of(owner), 0), MAX_PEAK_REPLICAS)
@@ -147,28 +156,28 @@ def _plan_scaling(plane: ControlPlane) -> Iterator[RoutineOperation]:
             description = f"its HorizontalPodAutoscaler scales it to {peak} replicas"
             yield RoutineOperation(OperationKind.PEAK, (Scale(name, peak),), description)
         elif replicas > 1 and not peak:
-            fewer.append(Scale(name, replicas - 1))
-    if fewer:
+            scale_downs.append(Scale(name, replicas - 1))
+    if scale_downs:
         yield RoutineOperation(
             OperationKind.SCALE,
-            tuple(fewer[:MAX_NODES_PER_OPERATION]),
+            tuple(scale_downs[:MAX_NODES_PER_OPERATION]),
             "each workload is scaled down by one pod",
         )
 
 
 def _plan_zone_losses(
-    plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]
+    plane: ControlPlane, owners_by_node: dict[NodeName, tuple[str, ...]]
 ) -> Iterator[RoutineOperation]:
     """Yield the loss of each distinct zone, if there are several zones."""
     zones: dict[str, list[NodeName]] = {}
     for node in plane.objects(Node.kind):
         if ZONE_KEY in node.metadata.labels:
             zones.setdefault(node.metadata.labels[ZONE_KEY], []).append(node.metadata.name)
-    seen = set()
+    planned = set()
     for zone, nodes in zones.items() if len(zones) > 1 else ():
-        alike = tuple(sorted(on.get(node, ()) for node in nodes))
-        if len(nodes) <= MAX_NODES_PER_OPERATION and any(alike) and alike not in seen:
-            seen.add(alike)
+        owners = tuple(sorted(owners_by_node.get(node, ()) for node in nodes))
+        if len(nodes) <= MAX_NODES_PER_OPERATION and any(owners) and owners not in planned:
+            planned.add(owners)
             names = ", ".join(nodes[:3]) + (" and others" if len(nodes) > 3 else "")
             description = f"zone {zone} fails permanently (nodes: {names})"
             yield RoutineOperation(OperationKind.ZONE, tuple(map(SwitchOff, nodes)), description)
@@ -203,8 +212,8 @@ def _plan_service_disruptions(
 def _top_level_owner(plane: ControlPlane, obj: Any) -> str:
     """Return the kind and key of the topmost controller of an object."""
     owner = controller_of(obj)
-    above = owner and plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
-    return _top_level_owner(plane, above) if above else kind_and_key_of(obj)
+    parent = owner and plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
+    return _top_level_owner(plane, parent) if parent else kind_and_key_of(obj)
 
 
 def find_single_pod_services(plane: ControlPlane) -> set[str]:

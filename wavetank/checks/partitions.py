@@ -48,46 +48,52 @@ def is_large_cluster(config: KubeConfig) -> bool:
 
 def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[ClusterPartition, ...]:
     """Return one partition for each class of equal workloads, the most common first."""
-    alike: dict[Hashable, list[tuple[list[Workload], list[Any]]]] = {}
-    for members, around in _connected_workloads(manifests):
-        sort = tuple(map(_workload_signature, members)), tuple(map(_object_signature, around))
-        alike.setdefault(sort, []).append((members, around))
-    found = []
-    for group in sorted(alike.values(), key=len, reverse=True):
-        members, around = group[0]
-        counts = any(isinstance(getattr(o.spec, "min_available", None), int) for o in around)
+    groups: dict[Hashable, list[tuple[list[Workload], list[Any]]]] = {}
+    for members, linked in _connected_workloads(manifests):
+        signature = tuple(map(_workload_signature, members)), tuple(map(_object_signature, linked))
+        groups.setdefault(signature, []).append((members, linked))
+    partitions = []
+    for group in sorted(groups.values(), key=len, reverse=True):
+        members, linked = group[0]
+        # An integer minAvailable would change its meaning if the replicas were reduced.
+        needs_replicas = any(
+            isinstance(getattr(o.spec, "min_available", None), int) for o in linked
+        )
         owners = [
             with_capped_replicas(
-                each.as_scaled, LARGE_CLUSTER_SIZE if counts else MAX_PARTITION_REPLICAS
+                each.as_scaled, LARGE_CLUSTER_SIZE if needs_replicas else MAX_PARTITION_REPLICAS
             )
             for each in members
         ]
-        nodes = min(max(each.replicas for each in members), MAX_PARTITION_REPLICAS) + 2
+        # One node for each replica, and two spare ones.
+        node_count = min(max(each.replicas for each in members), MAX_PARTITION_REPLICAS) + 2
         titles = tuple(members[0].title for members, _ in group[1:])
-        found.append(
-            ClusterPartition(build_small_cluster_config(config, (*owners, *around), nodes), titles)
+        partitions.append(
+            ClusterPartition(
+                build_small_cluster_config(config, (*owners, *linked), node_count), titles
+            )
         )
-    return tuple(found)
+    return tuple(partitions)
 
 
 def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload], list[Any]]]:
     """Yield each set of workloads linked by Services or budgets, with those objects."""
-    around: dict[str, list[tuple[Any, tuple[Workload, ...]]]] = {}
+    links: dict[str, list[tuple[Any, tuple[Workload, ...]]]] = {}
     for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
-        found = selected_workloads(manifests, obj)
-        for workload in found:
-            around.setdefault(workload.title, []).append((obj, found))
-    done: set[str] = set()
+        selected = selected_workloads(manifests, obj)
+        for workload in selected:
+            links.setdefault(workload.title, []).append((obj, selected))
+    visited: set[str] = set()
     for first in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
-        members, objects, left = [], {}, [first]
-        while left:
-            workload = left.pop()
-            if workload.title not in done:
-                done.add(workload.title)
+        members, objects, pending = [], {}, [first]
+        while pending:
+            workload = pending.pop()
+            if workload.title not in visited:
+                visited.add(workload.title)
                 members.append(workload)
-                for obj, others in around.get(workload.title, ()):
+                for obj, others in links.get(workload.title, ()):
                     objects[kind_and_key_of(obj)] = obj
-                    left += others
+                    pending += others
         if members:
             yield members, list(objects.values())
 
@@ -95,10 +101,15 @@ def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload],
 def _workload_signature(workload: Workload) -> Hashable:
     """Return the workload's kind, replicas, update strategy and node constraints."""
     spec, pod = workload.template_of.spec, workload.spec
-    order = ("strategy", "update_strategy", "pod_management_policy", "paused")
+    rollout_fields = ("strategy", "update_strategy", "pod_management_policy", "paused")
     spread = tuple(each.topology_key for each in pod.topology_spread_constraints)
-    ties = pod.node_name, pod.node_selector, pod.affinity is None, spread
-    return workload.kind, workload.replicas, *(getattr(spec, name, None) for name in order), ties
+    placement = pod.node_name, pod.node_selector, pod.affinity is None, spread
+    return (
+        workload.kind,
+        workload.replicas,
+        *(getattr(spec, name, None) for name in rollout_fields),
+        placement,
+    )
 
 
 def _object_signature(obj: Any) -> Hashable:

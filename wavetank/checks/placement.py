@@ -1,6 +1,4 @@
-"""``wavetank feasible``: decides whether all pods can be admitted and scheduled, and if not,
-why.
-"""
+"""``wavetank feasible``: decides whether all pods are admitted and scheduled, or why not."""
 
 from __future__ import annotations
 
@@ -59,6 +57,8 @@ MAX_CACHED_STATES = 512
 class PlacementReport:
     """The result of a feasibility question about manifests.
 
+    - ``problem``: the nodes and the pods to place, as given to the solver.
+    - ``outcome``: the solver's answer, and the situation to which it applies.
     - ``unseen``: the workload kinds that were ignored.
     - ``unasked``: the rules of a real scheduler that were not evaluated.
     - ``assumed``: the assumptions made where the manifests are incomplete.
@@ -85,8 +85,9 @@ class PlacementReport:
 
     @property
     def verdict(self) -> str:
-        """``feasible``, ``infeasible`` or ``undecided``. Ignoring anything rules out
-        ``feasible``.
+        """``feasible``, ``infeasible`` or ``undecided``.
+
+        It is never ``feasible`` if a workload kind or a scheduling rule was ignored.
         """
         if isinstance(self.answer, Infeasible):
             return "infeasible"
@@ -138,20 +139,25 @@ def read_pod_demand(paths: Sequence[str]) -> PodDemand:
 def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> PlacementReport:
     """Decide the question, and list the assumptions and omissions behind the result.
 
+    ``wanted`` holds the pods to place and the nodes, and ``left`` returns the remaining time.
     Raises ``BadInput`` for a question about a node or workload that is not in the input.
     """
     manifests, problem = wanted.manifests, question.problem(wanted)
-    unseen, busy = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
-    unasked, assumed = list_unevaluated_rules(busy, question), list_assumptions(busy, question)
+    unseen, with_jobs = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
+    unasked, assumed = (
+        list_unevaluated_rules(with_jobs, question),
+        list_assumptions(with_jobs, question),
+    )
     outcome, confirmed = solve_feasibility_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         named = {name for each in outcome.answer.reasons for name in facts_of(each).objects}
         is_rejected = wanted.rejected or outcome.answer.by == "admission"
-        if moved := sorted(
+        if retargeted := sorted(
             each for each in find_retargeted_workloads(wanted, question) if each in named
         ):
             why = (
-                f"the current pods of {format_names(moved)} cannot be placed, but their template "
+                f"the current pods of {format_names(retargeted)} "
+                f"cannot be placed, but their template "
                 "selects other nodes; use whatif to evaluate the replacements"
             )
             outcome = evolve(outcome, answer=Undecided(why))
@@ -161,13 +167,13 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
                 "smaller requests; use whatif to evaluate them"
             )
             outcome = evolve(outcome, answer=Undecided(why))
-    if isinstance(outcome.answer, Feasible) and busy is not wanted:
-        then = solve_feasibility_question(busy, question, left).answer
-        if not isinstance(then, Feasible):
+    if isinstance(outcome.answer, Feasible) and with_jobs is not wanted:
+        jobs_answer = solve_feasibility_question(with_jobs, question, left).answer
+        if not isinstance(jobs_answer, Feasible):
             why = (
-                then.why
-                if isinstance(then, Undecided)
-                else then.summary or format_names(then.reasons)
+                jobs_answer.why
+                if isinstance(jobs_answer, Undecided)
+                else jobs_answer.summary or format_names(jobs_answer.reasons)
             )
             unasked += (
                 f"CronJob schedules; all other pods fit, but with one Job per CronJob: {why}",
@@ -176,8 +182,8 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
         isinstance(outcome.answer, Feasible)
         and len(wanted.pods) + problem.pods <= MAX_CONFIRMED_PODS
     ):
-        before = cordon_nodes(problem, question.drain)
-        confirmed = confirm_placement(before, outcome.answer.steps, share_of_deadline(left, 0.5))
+        cordoned = cordon_nodes(problem, question.drain)
+        confirmed = confirm_placement(cordoned, outcome.answer.steps, share_of_deadline(left, 0.5))
     return PlacementReport(problem, outcome, manifests, unseen, unasked, assumed, confirmed)
 
 
@@ -198,13 +204,14 @@ def place(
         return _decide_placement_of_objects(
             tuple(map(IdentityKey, placement_inputs(paths))), question, timeout_s
         )
-    given: Any = [paths] if isinstance(paths, str | PathLike) else paths
-    if not isinstance(given, Iterable):
+    path_list: Any = [paths] if isinstance(paths, str | PathLike) else paths
+    if not isinstance(path_list, Iterable):
         raise BadInput(
-            f"place: expected paths of manifests or a cluster's state, found {type(given).__name__}"
+            f"place: expected paths of manifests or a "
+            f"cluster's state, found {type(path_list).__name__}"
         )
-    wanted = read_pod_demand([fspath(each) for each in given])
-    return decide_placement(wanted, question, start_deadline(timeout_s))
+    demand = read_pod_demand([fspath(each) for each in path_list])
+    return decide_placement(demand, question, start_deadline(timeout_s))
 
 
 @lru_cache(MAX_CACHED_STATES)

@@ -21,7 +21,7 @@ LIMIT_RANGE_ADVICE = (
 
 
 def fix_for_rejection(message: str) -> str:
-    """Return the fix for a rejection, by the facts of its statement."""
+    """Return the fix for a rejection, by the reasons that are attached to its message."""
     is_about_limits = facts_of(message).reasons & {FailureReason.LIMITS, FailureReason.QUOTA}
     return LIMIT_RANGE_ADVICE if is_about_limits else "correct what the API server objects to"
 
@@ -45,16 +45,16 @@ def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> Manifes
         fix = f"add {', '.join(volumes)} to the pod's volumes, or remove the mounts"
     elif fields and not all(".resources" in each for each in fields):
         fix = f"correct {', '.join(fields)} in the pod template"
-    what = "claims" if kind == "PersistentVolumeClaim" else "pods"
+    rejected = "claims" if kind == "PersistentVolumeClaim" else "pods"
     why = "as invalid" if causes else f"and says: {message}"
-    first = f"the API server rejects the {what} of {finding.about} {why}"
-    step = f"{REJECTION_PREFIX} a {kind}: {next(iter(lines), message)}"
-    *before, last = finding.happened or (step,)
+    summary = f"the API server rejects the {rejected} of {finding.about} {why}"
+    rejection_event = f"{REJECTION_PREFIX} a {kind}: {next(iter(lines), message)}"
+    *earlier_events, last_event = finding.happened or (rejection_event,)
     return evolve(
         finding,
-        story=(f"{first}:", *lines, *similar) if causes else (first, *similar),
+        story=(f"{summary}:", *lines, *similar) if causes else (summary, *similar),
         suggestion=fix,
-        happened=(*before, step, last),
+        happened=(*earlier_events, rejection_event, last_event),
         field_path=_template_field_path(finding.about, fields[0]) if fields else "",
     )
 

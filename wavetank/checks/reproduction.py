@@ -42,14 +42,14 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     experiment = cause.experiment
     if experiment is None or cause.shown is not None:
         return cause
-    small = _build_experiment_config(experiment, config)
-    if estimate_pod_count(small) > MAX_EXPERIMENT_PODS:
+    trial_config = _build_experiment_config(experiment, config)
+    if estimate_pod_count(trial_config) > MAX_EXPERIMENT_PODS:
         return cause
     invariant = next(
         each for each in declared_invariants() if each.name == experiment.invariant.__name__
     )
     model = model_named(invariant.component)
-    run = Run(model, small, Checker.of(model, (invariant,)))
+    run = Run(model, trial_config, Checker.of(model, (invariant,)))
     for step in experiment.steps:
         if run.follow(step(run.state)):
             break
@@ -73,28 +73,34 @@ def _message_mentions(statement: str, expected: FailureReason | str) -> bool:
 def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> KubeConfig:
     objects = [_without_delays(obj) for obj in experiment.objects]
     if experiment.whole:
-        wanted = estimate_pod_count(evolve(config, objects=tuple(objects)))
-        small = build_small_cluster_config(
-            config, objects, max(MAX_SMALL_CLUSTER_NODES, wanted + 2)
+        pod_count = estimate_pod_count(evolve(config, objects=tuple(objects)))
+        trial_config = build_small_cluster_config(
+            config, objects, max(MAX_SMALL_CLUSTER_NODES, pod_count + 2)
         )
     else:
-        small = build_small_cluster_config(
+        trial_config = build_small_cluster_config(
             config, [with_capped_replicas(obj, MAX_REPLICAS) for obj in objects]
         )
-    in_turn = [obj.spec.replicas for obj in small.objects if isinstance(obj, StatefulSet)]
-    small = evolve(
-        small,
-        objects=tuple(obj for obj in small.objects if kind_and_key_of(obj) != experiment.without),
-        granted=tuple(name for name in small.granted if name != experiment.without),
+    # A StatefulSet starts its pods one by one, so the warm-up gets a round for each.
+    stateful_replicas = [
+        obj.spec.replicas for obj in trial_config.objects if isinstance(obj, StatefulSet)
+    ]
+    trial_config = evolve(
+        trial_config,
+        objects=tuple(
+            obj for obj in trial_config.objects if kind_and_key_of(obj) != experiment.without
+        ),
+        granted=tuple(name for name in trial_config.granted if name != experiment.without),
         max_user_operations=MAX_EXPERIMENT_PODS,
-        warm_up=WARM_UP_ROUNDS + max(in_turn, default=0),
+        warm_up=WARM_UP_ROUNDS + max(stateful_replicas, default=0),
     )
-    return evolve(small, **experiment.settings)
+    return evolve(trial_config, **experiment.settings)
 
 
 def _without_delays(obj: Any) -> Any:
-    """Remove waiting: replace a CronJob by one of its Jobs, and clear a StatefulSet's
-    minReadySeconds.
+    """Replace a CronJob by one of its Jobs, and clear a StatefulSet's minReadySeconds.
+
+    The experiment then does not have to wait for either.
     """
     if isinstance(obj, CronJob):
         return Job(

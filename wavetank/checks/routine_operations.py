@@ -60,7 +60,7 @@ MAX_SHRINK_RUNS = 40
 """The number of runs spent on shrinking one counterexample."""
 
 MAX_OUTAGE_RERUNS = 3
-"""How many times Services with an outage are removed, to find which one fails next."""
+"""The most reruns of an operation without the Services that failed, to find further ones."""
 
 MIN_PARALLEL_WORK = 60
 """Operations times pods below which worker processes cost more than they save."""
@@ -121,23 +121,30 @@ class OperationsResult:
     parts: int = 0
 
     def __str__(self) -> str:
-        """Return a summary such as ``1 rollout and 3 drains``, with the total if some were
-        skipped.
-        """
-        numbers = Counter(plan.kind for plan in self.tried)
+        """Return text such as ``1 rollout and 3 drains``, and the total if any were skipped."""
+        counts = Counter(plan.kind for plan in self.tried)
         kinds = [
             each
             for each in OperationKind
-            if numbers[each] or each in (OperationKind.ROLLOUT, OperationKind.DRAIN)
+            if counts[each] or each in (OperationKind.ROLLOUT, OperationKind.DRAIN)
         ]
-        *most, last = (format_count(numbers[kind], *kind.value) for kind in kinds)
-        of = "" if len(self.tried) == self.possible else f" (of {self.possible:,} planned)"
-        return f"{', '.join(most)} and {last}{of}"
+        *leading, last = (format_count(counts[kind], *kind.value) for kind in kinds)
+        of_planned = "" if len(self.tried) == self.possible else f" (of {self.possible:,} planned)"
+        return f"{', '.join(leading)} and {last}{of_planned}"
 
 
 @define
 class _OperationRunner:
-    """Runs the operations, and collects failures by operation type, invariant and object."""
+    """Runs the operations, and collects failures by operation type, invariant and object.
+
+    The settings are explained in ``simulate_operations``, and the results in ``OperationsResult``.
+    In the methods, ``base`` is the run of the converged cluster from which each operation starts,
+    and ``small`` is the partition or isolated trial that is simulated, or None for the whole
+    cluster.
+
+    - ``bases``: such runs without certain Services.
+    - ``began``: the monotonic time at which the simulation started.
+    """
 
     on_progress: Callable[[HuntProgress], None]
     builtin_only: bool = False
@@ -172,12 +179,12 @@ class _OperationRunner:
                 break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return
-            self._keep(self._failures(RoutineOperation(OperationKind.REST), run, part))
+            self._record(self._new_failures(RoutineOperation(OperationKind.REST), run, part))
             stuck = _group_evidence(run)
-            rest = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
-            if len(rest) == len(config.objects):
+            remaining = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
+            if len(remaining) == len(config.objects):
                 break
-            config = evolve(config, objects=_without_orphaned_budgets(rest, config, stuck))
+            config = evolve(config, objects=_without_orphaned_budgets(remaining, config, stuck))
         if not self.kinds:
             self.is_at_rest = True
             return
@@ -201,12 +208,12 @@ class _OperationRunner:
         simulate, further = partial(self._simulate, base, small=small), list[RoutineOperation]()
         with forked_map(simulate, plans, self.jobs if is_large else 1) as results:
             for plan, (has_failed, failures) in zip(plans, results, strict=True):
-                self._keep(failures)
+                self._record(failures)
                 further += plan.stands_for if has_failed else ()
                 self.tried.append(plan)
-                doing = f"simulating user operations, {len(self.tried):,} of {self.possible:,}"
+                activity = f"simulating user operations, {len(self.tried):,} of {self.possible:,}"
                 seconds = time.monotonic() - self.began
-                self.on_progress(HuntProgress(len(self.tried), 0, seconds, doing))
+                self.on_progress(HuntProgress(len(self.tried), 0, seconds, activity))
         if further:
             self.of_plans(base, further, small)
 
@@ -215,7 +222,7 @@ class _OperationRunner:
     ) -> tuple[bool, list[OperationFailure]]:
         """Return whether the operation fails, and those failures that are not known yet."""
         owner, runs = _rollout_target(base.state, plan), self._failing_runs(base, plan, small)
-        by_run = [list(self._failures(plan, run, small, owner)) for run in runs]
+        by_run = [list(self._new_failures(plan, run, small, owner)) for run in runs]
         return bool(by_run), [each for failures in by_run for each in failures]
 
     def _failing_runs(
@@ -226,7 +233,7 @@ class _OperationRunner:
         A violation ends a run and may hide others, so repeat without the failed Service or
         invariant.
         """
-        for turn in count():
+        for attempt in count():
             run = Run.resume(base)
             with hang_watchdog():  # a worker process inherits no timer
                 if not run.follow(plan.actions):
@@ -240,49 +247,49 @@ class _OperationRunner:
                 or plan.kind is OperationKind.DRAINS
             ):
                 break
-            broken = run.findings[0]
-            named = {name for name in _group_evidence(run) if name.startswith("Service ")}
-            if named and plan.kind is not OperationKind.ROLLOUT and turn < MAX_OUTAGE_RERUNS:
-                base = self._without(base, named | find_single_pod_services(base.state))
+            violation = run.findings[0]
+            services = {name for name in _group_evidence(run) if name.startswith("Service ")}
+            if services and plan.kind is not OperationKind.ROLLOUT and attempt < MAX_OUTAGE_RERUNS:
+                base = self._without_services(base, services | find_single_pod_services(base.state))
                 continue
-            left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
-            base = Run(self.model, base.config, Checker.of(self.model, left))
+            remaining = [inv for inv in base.checker.invariants if inv is not violation.invariant]
+            base = Run(self.model, base.config, Checker.of(self.model, remaining))
 
-    def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
-        """Return the same cluster without these Services, whose outage would hide that of
-        others.
-        """
+    def _without_services(self, base: Run[Any], names: set[str]) -> Run[Any]:
+        """Return the same cluster without these Services, whose outage would hide others."""
         key = base, frozenset(names)
         if key not in self.bases:
             rest = tuple(obj for obj in base.config.objects if kind_and_key_of(obj) not in names)
             self.bases[key] = Run(self.model, evolve(base.config, objects=rest), base.checker)
         return self.bases[key]
 
-    def _keep(self, failures: Iterable[OperationFailure]) -> None:
+    def _record(self, failures: Iterable[OperationFailure]) -> None:
         for each in failures:
             if self._is_new(each.plan.kind, each.invariant, each.about):
                 self.outcomes[each.plan.kind, each.invariant, each.about] = each
 
-    def _failures(
+    def _new_failures(
         self,
         plan: RoutineOperation,
         run: Run[Any],
         small: ClusterPartition | IsolatedTrial | None,
         owner: Any = None,
     ) -> Iterator[OperationFailure]:
-        invariant, found = run.findings[0].invariant.name, _group_evidence(run)
-        new = [name for name in found if self._is_new(plan.kind, invariant, name)]
+        """Yield a failure for each object in the run's violation that is not reported yet."""
+        invariant, by_object = run.findings[0].invariant.name, _group_evidence(run)
+        new = [name for name in by_object if self._is_new(plan.kind, invariant, name)]
         is_about_capacity = (
             invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
         )
+        # A partition or trial has only some of the nodes and pods, so it cannot judge capacity.
         if not new or (small is not None and is_about_capacity):
             return
         is_minor = invariant == "service_keeps_ready_pod_during_operations" and (
             plan.kind in DISRUPTIVE_OPERATIONS or _rollout_stops_only_pod(owner)
         )
-        is_saved = self.all_traces or not is_minor
-        run, others = _shrink_run(run) if is_saved else run, small.others if small else ()
-        trace = build_trace(run, None, "ordinary day", None, digested=is_saved)
+        needs_full_trace = self.all_traces or not is_minor
+        run, others = _shrink_run(run) if needs_full_trace else run, small.others if small else ()
+        trace = build_trace(run, None, "ordinary day", None, digested=needs_full_trace)
         for name in new:
             single = Run.resume(run)
             evidence = _group_evidence(run)[name]
@@ -292,9 +299,7 @@ class _OperationRunner:
             )
 
     def _is_new(self, kind: OperationKind, invariant: str, name: str) -> bool:
-        """Return whether a failure is new, and does not also occur when idle or with a single
-        drain.
-        """
+        """Return whether a failure is new, and does not also occur at startup or in one drain."""
         if kind is OperationKind.DRAINS and (
             invariant in CAPACITY_INVARIANTS
             or (OperationKind.DRAIN, invariant, name) in self.outcomes
@@ -308,13 +313,13 @@ class _OperationRunner:
 
 
 def _without_orphaned_budgets(
-    objects: Sequence[Any], config: KubeConfig, gone: Container[str]
+    objects: Sequence[Any], config: KubeConfig, removed: Container[str]
 ) -> tuple[Any, ...]:
     """Drop the budgets that select removed workloads, which would block drains for that alone."""
     pods = [
         pod
         for obj in config.objects
-        if kind_and_key_of(obj) in gone and (pod := representative_pod(obj))
+        if kind_and_key_of(obj) in removed and (pod := representative_pod(obj))
     ]
     return tuple(
         obj
@@ -350,23 +355,30 @@ def simulate_operations(
     ``jobs``: the number of processes. Without ``all_traces``, the trace of an outage that is never
     an error is not shrunk and has no digests. ``kinds``: the only types of operation to simulate.
     """
-    day = _OperationRunner(on_progress, builtin_only, jobs, all_traces, kinds)
-    with time_limit(seconds) as end, hang_watchdog():
+    runner = _OperationRunner(on_progress, builtin_only, jobs, all_traces, kinds)
+    with time_limit(seconds) as deadline, hang_watchdog():
         for part in parts:
-            day.of_cluster(part.config, part)
+            runner.of_cluster(part.config, part)
         if not parts:
-            day.of_cluster(config)
-        for trial in (each for each in alone if each.plan.kind in kinds) if day.is_at_rest else ():
+            runner.of_cluster(config)
+        for trial in (
+            (each for each in alone if each.plan.kind in kinds) if runner.is_at_rest else ()
+        ):
             base = Run(
-                day.model,
+                runner.model,
                 evolve(trial.config, max_user_operations=1),
-                build_operations_checker(day.model, builtin_only),
+                build_operations_checker(runner.model, builtin_only),
             )
             actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.state))
-            day.of_plans(base, [evolve(trial.plan, actions=actions)], trial)
-    found = tuple(day.outcomes.values())
+            runner.of_plans(base, [evolve(trial.plan, actions=actions)], trial)
+    failures = tuple(runner.outcomes.values())
     return OperationsResult(
-        found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts)
+        failures,
+        tuple(runner.tried),
+        runner.possible,
+        runner.is_at_rest,
+        not deadline.passed,
+        len(parts),
     )
 
 
@@ -390,8 +402,8 @@ def _shrink_run(run: Run[Any]) -> Run[Any]:
     """Return a shorter run with the same first line of evidence, or else the run itself."""
     if run.recovery is not None:
         return run
-    left = iter(range(MAX_SHRINK_RUNS))
-    shrunk = shrink(run, enough=lambda: next(left, None) is None)
+    runs_left = iter(range(MAX_SHRINK_RUNS))
+    shrunk = shrink(run, enough=lambda: next(runs_left, None) is None)
     if shrunk.interrupted:
         raise KeyboardInterrupt
     is_same = shrunk.run.findings[0].evidence[0] == run.findings[0].evidence[0]
@@ -400,12 +412,12 @@ def _shrink_run(run: Run[Any]) -> Run[Any]:
 
 def _group_evidence(run: Run[Any]) -> dict[str, tuple[str, ...]]:
     """Group the evidence of a failed run by kind and key of the object that it concerns, or ""."""
-    found: dict[str, tuple[str, ...]] = {}
+    by_object: dict[str, tuple[str, ...]] = {}
     invariant, evidence = run.findings[0].invariant.name, run.findings[0].evidence
     if not (name := facts_of(evidence[0]).about):
         first = ObjectIndex(Manifests(run.config.objects)).concerned(invariant, evidence[:1])
         name = kind_and_key_of(first) if first else ""
     for line in evidence:
         name = facts_of(line).about or name
-        found[name] = (*found.get(name, ()), line)
-    return found
+        by_object[name] = (*by_object.get(name, ()), line)
+    return by_object

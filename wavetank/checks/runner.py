@@ -111,26 +111,28 @@ def run_static_checks(
     """
     part = part or manifests
     seconds = min(ends - time.monotonic(), STATIC_CHECK_SECONDS)
-    left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
-    about_room = (
-        f for each in collect_rule_declarations("CAPACITY_CHECKS") for f in each(part, config, left)
+    time_left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
+    capacity_findings = (
+        f
+        for each in collect_rule_declarations("CAPACITY_CHECKS")
+        for f in each(part, config, time_left)
     )
     yield from (
-        about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
+        capacity_findings
+        if manifests.of_kind("Node")
+        else map(_downgrade_for_generated_nodes, capacity_findings)
     )
-    for causes in collect_rule_declarations("STATIC_CHECKS"):
-        yield from (grade_finding(each, manifests) for each in causes(manifests))
+    for check in collect_rule_declarations("STATIC_CHECKS"):
+        yield from (grade_finding(each, manifests) for each in check(manifests))
 
 
-def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
-    """Make a problem undecided if it depends on nodes, which were generated and are not the
-    user's.
-    """
-    if cause.weight is not Severity.WRONG or not cause.about_nodes:
-        return cause
+def _downgrade_for_generated_nodes(finding: ManifestFinding) -> ManifestFinding:
+    """Make an error undecided if it depends on the nodes, which are not the user's own."""
+    if finding.weight is not Severity.WRONG or not finding.about_nodes:
+        return finding
     return evolve(
-        cause,
-        name=f"{cause.name}{GENERATED_NODES_SUFFIX}",
+        finding,
+        name=f"{finding.name}{GENERATED_NODES_SUFFIX}",
         suggestion="add your own nodes: kubectl get nodes -o yaml",
         weight=Severity.UNDECIDED,
     )
@@ -172,18 +174,18 @@ class CheckResult:
     @property
     def problems(self) -> int:
         """The number of errors: findings and counterexamples."""
-        wrong = sum(cause.weight is Severity.WRONG for cause in self.causes)
+        wrong = sum(finding.weight is Severity.WRONG for finding in self.causes)
         return wrong + sum(trace.verdict != "not_reached" for trace in self.result.traces)
 
     @property
     def warnings(self) -> int:
         """The number of findings that may be intended."""
-        return sum(cause.weight is Severity.WARNING for cause in self.causes)
+        return sum(finding.weight is Severity.WARNING for finding in self.causes)
 
     @property
     def notes(self) -> int:
         """The number of routine findings."""
-        return sum(cause.weight is Severity.NOTE for cause in self.causes)
+        return sum(finding.weight is Severity.NOTE for finding in self.causes)
 
     @property
     def invalid(self) -> tuple[UnreadInput, ...]:
@@ -207,13 +209,17 @@ class CheckResult:
     @property
     def is_undecided(self) -> bool:
         """Whether no problem was found but something was left unchecked."""
-        left_open = any(cause.undecided for cause in self.causes) or self.result.traces
+        left_open = any(finding.undecided for finding in self.causes) or self.result.traces
         return not self.problems and bool(left_open or self.gaps or self.skipped or self.invalid)
 
 
 @frozen
 class CheckOptions:
-    """The arguments of :func:`check` that apply to any manifests. The time limit starts here."""
+    """The arguments of :func:`check` that apply to any manifests.
+
+    ``conditions`` holds the options of the hunt. The time limit counts from ``began``, which is the
+    monotonic time of creation by default.
+    """
 
     paths: tuple[str, ...]
     budget: str | HuntBudget | None = None
@@ -267,49 +273,58 @@ def check_manifests(
     manifests = part = without_finished_and_hooks(manifests)
     if focus is not None:
         part = restrict_manifests(manifests, dependency_graph_of(manifests).around(focus))
-    config, made_up = build_kube_config(part)
+    config, has_generated_nodes = build_kube_config(part)
     config = with_default_spreading(config, part)
     config, limit = options.conditions.of(with_capped_job_completions(config)), options.limit
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.
     evolve(restrictions, start_converged=False).apply(model_named(MANIFESTS_MODEL), config)
-    work = _CheckRun(manifests, part, config, options, is_known, options.empty_result().result)
+    run = _CheckRun(manifests, part, config, options, is_known, options.empty_result().result)
     has_work = focus is None or options.is_custom or any(map(representative_pod, part.objects))
     try:
-        work.check_statically()
-        work.run_experiments()
-        if has_work and not work.not_hunted:
-            work.simulate_operations(1 if loaded_extensions() else options.jobs, operations)
+        run.check_statically()
+        run.run_experiments()
+        if has_work and not run.not_hunted:
+            run.simulate_operations(1 if loaded_extensions() else options.jobs, operations)
         for each in upgrades:
-            work.simulate_upgrade(each)
-        work.try_fixes(Severity.NOTE if options.verify_notes else Severity.WARNING)
-        if has_work and inject_faults and not work.not_hunted:
-            work.hunt(options.is_custom)
+            run.simulate_upgrade(each)
+        run.try_fixes(Severity.NOTE if options.verify_notes else Severity.WARNING)
+        if has_work and inject_faults and not run.not_hunted:
+            run.hunt(options.is_custom)
     except KeyboardInterrupt:
-        work.result = evolve(work.result, interrupted=True)
-    reviewed = work.reviewed or review_findings(work.causes, manifests, config, None)
-    if work.is_cut_short:
+        run.result = evolve(run.result, interrupted=True)
+    reviewed = run.reviewed or review_findings(run.causes, manifests, config, None)
+    if run.is_cut_short:
         reviewed.append(_report_timeout(limit))
-    graded = [downgrade_if_routine(cause, manifests) for cause in reviewed]
+    graded = [downgrade_if_routine(finding, manifests) for finding in reviewed]
     causes = rewrite_for_custom_resources(graded, manifests)
-    traces = tuple(evolve(trace, manifests=options.paths) for trace in work.result.traces)
+    traces = tuple(evolve(trace, manifests=options.paths) for trace in run.result.traces)
     return CheckResult(
         options.paths,
         manifests,
-        work.config,
-        made_up,
-        tuple(sorted(causes, key=lambda cause: cause.weight.rank)),
-        evolve(work.result, budget=limit, traces=traces),
+        run.config,
+        has_generated_nodes,
+        tuple(sorted(causes, key=lambda finding: finding.weight.rank)),
+        evolve(run.result, budget=limit, traces=traces),
         list_skipped_workloads(manifests, SIMULATED_KINDS),
-        work.not_hunted,
-        work.days,
+        run.not_hunted,
+        run.days,
         workloads=len(all_pod_sources(manifests)),
     )
 
 
 @define
 class _CheckRun:
-    """The phases of one check, and their results so far. ``part`` is what is simulated."""
+    """The phases of one check, and their results so far.
+
+    - ``part``: the part of ``manifests`` that is simulated.
+    - ``is_known``: see ``check_manifests``.
+    - ``result``: the result of the hunt.
+    - ``causes``, ``reviewed``: the findings before and after ``review_findings``.
+    - ``days``: the result of the routine operations.
+    - ``not_hunted``: why nothing is simulated, or "".
+    - ``is_cut_short``: whether the time limit ended a phase early.
+    """
 
     manifests: Manifests
     part: Manifests
@@ -323,46 +338,47 @@ class _CheckRun:
     not_hunted: str = ""
     is_cut_short: bool = False
 
-    def _share(self, part: float) -> float | None:
-        """Return this part of the remaining seconds, or None if there is no time limit."""
+    def _share_of_time(self, part: float) -> float | None:
+        """Return this fraction of the remaining seconds, or None if there is no time limit."""
         ends = self.options.ends
         return None if ends == inf else max(ends - time.monotonic(), 0.1) * part
 
     def _collect(self, findings: Iterator[ManifestFinding], seconds: float | None) -> None:
         """Keep the findings that are produced within this time."""
-        with time_limit(seconds) as end, hang_watchdog():
+        with time_limit(seconds) as deadline, hang_watchdog():
             for finding in findings:
                 self.causes.append(grade_finding(finding, self.manifests))
-        self.is_cut_short |= end.passed
+        self.is_cut_short |= deadline.passed
 
     def check_statically(self) -> None:
         explain = why_not_simulated if self.part is self.manifests else describe_excess_pods
         self.not_hunted = explain(self.part)
-        seconds = self._share(1)
+        seconds = self._share_of_time(1)
         findings = run_static_checks(self.manifests, self.config, self.options.ends, self.part)
         self._collect(findings, seconds and seconds + BUDGET_GRACE_SECONDS)
 
     def run_experiments(self) -> None:
         """Confirm the suspected findings, and reproduce the first findings of each type."""
         confirmed = adjust_for_generated_nodes(self._simulate_checks(), self.manifests)
-        self._collect(confirmed, self._share(EXPERIMENT_TIME_SHARE))
-        places: dict[tuple[str, Severity], list[int]] = {}
-        for place, cause in enumerate(self.causes):
-            weight = downgrade_if_routine(cause, self.manifests).weight
-            is_shown = self.options.all_traces or weight is not Severity.NOTE
-            if is_shown and self._is_in_focus(cause) and not self.is_known(cause):
-                places.setdefault((cause.name, weight), []).append(place)
-        with time_limit(self._share(EXPERIMENT_TIME_SHARE)), hang_watchdog():
+        self._collect(confirmed, self._share_of_time(EXPERIMENT_TIME_SHARE))
+        positions: dict[tuple[str, Severity], list[int]] = {}
+        for position, finding in enumerate(self.causes):
+            severity = downgrade_if_routine(finding, self.manifests).weight
+            needs_trace = self.options.all_traces or severity is not Severity.NOTE
+            if needs_trace and self._is_in_focus(finding) and not self.is_known(finding):
+                positions.setdefault((finding.name, severity), []).append(position)
+        with time_limit(self._share_of_time(EXPERIMENT_TIME_SHARE)), hang_watchdog():
+            # The first of every type comes before the second of any, in case time runs out.
             for nth in range(MAX_REPRODUCED_FINDINGS):
-                for place in (alike[nth] for alike in places.values() if nth < len(alike)):
-                    self.causes[place] = reproduce_finding(self.causes[place], self.config)
+                for position in (group[nth] for group in positions.values() if nth < len(group)):
+                    self.causes[position] = reproduce_finding(self.causes[position], self.config)
 
     def _simulate_checks(self) -> Iterator[ManifestFinding]:
         """Yield the suspected findings that experiments confirm, then the simulated checks."""
         for suspect in collect_rule_declarations("CONFIRMED_CHECKS"):
             suspected = filter(self._is_in_focus, suspect(self.manifests))
-            tried = (reproduce_finding(cause, self.config) for cause in suspected)
-            yield from (cause for cause in tried if cause.shown is not None)
+            tried = (reproduce_finding(finding, self.config) for finding in suspected)
+            yield from (finding for finding in tried if finding.shown is not None)
         for simulate in collect_rule_declarations("SIMULATED_CHECKS"):
             yield from simulate(self.part, self.config)
 
@@ -383,7 +399,7 @@ class _CheckRun:
         ) >= WHOLE_CLUSTER_SECONDS_PER_POD * estimate_pod_count(config)
         self.days = simulate_operations(
             config,
-            self._share(OPERATIONS_TIME_SHARE),
+            self._share_of_time(OPERATIONS_TIME_SHARE),
             self.options.on_progress,
             plan_trials(manifests, config),
             partition_cluster(manifests, config)
@@ -400,24 +416,28 @@ class _CheckRun:
             grade_finding(e, self.manifests) for e in adjust_for_generated_nodes(merged, manifests)
         ]
         if self.days.is_at_rest and OperationKind.ROLLOUT in kinds:
-            down = {cause.about for cause in self.causes if cause.is_a(ROLLOUT_OUTAGE)}
+            down = {finding.about for finding in self.causes if finding.is_a(ROLLOUT_OUTAGE)}
             for simulate in collect_rule_declarations("TRAFFIC_CHECKS"):
-                self._collect(simulate(manifests, config, down), self._share(TRAFFIC_TIME_SHARE))
+                self._collect(
+                    simulate(manifests, config, down), self._share_of_time(TRAFFIC_TIME_SHARE)
+                )
 
     def simulate_upgrade(self, upgrade: Upgrade) -> None:
         """Add the findings of the upgrade, in place of the warnings that it decides."""
         from wavetank.checks.upgrade.simulation import check_upgrade, without_superseded_findings
 
-        doing = f"upgrading {upgrade.release or 'the release'}"
-        self.options.on_progress(HuntProgress(0, 0, time.monotonic() - self.options.began, doing))
+        activity = f"upgrading {upgrade.release or 'the release'}"
+        self.options.on_progress(
+            HuntProgress(0, 0, time.monotonic() - self.options.began, activity)
+        )
         self._collect(
-            check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_TIME_SHARE)
+            check_upgrade(upgrade, tuple(self.causes)), self._share_of_time(OPERATIONS_TIME_SHARE)
         )
         self.causes = without_superseded_findings(upgrade, self.causes)
 
     def try_fixes(self, lowest: Severity) -> None:
         """Review the findings, and simulate the fixes of those with at least this severity."""
-        with time_limit(self._share(EXPERIMENT_TIME_SHARE)), hang_watchdog():
+        with time_limit(self._share_of_time(EXPERIMENT_TIME_SHARE)), hang_watchdog():
             self.reviewed = review_findings(
                 self.causes, self.manifests, self.config, lowest, self.is_known
             )
@@ -429,12 +449,12 @@ class _CheckRun:
         self.config, self.not_hunted = restrict_hunt(
             evolve(self.config, objects=objects),
             self.options.conditions.restrictions,
-            self._share(1),
+            self._share_of_time(1),
         )
         if self.not_hunted:
             return
         limit = self.result.budget
-        budget = evolve(limit, seconds=self._share(1))
+        budget = evolve(limit, seconds=self._share_of_time(1))
         found = run_hunt(self.config, budget, self.result.seed, self.options.on_progress, is_custom)
         self.result = found or self.result
         if not (self.result.episodes or self.result.interrupted):
@@ -456,16 +476,16 @@ def adjust_for_generated_nodes(
 
     Warnings that the loss of a node leaves too few are dropped, since the real number is unknown.
     """
-    for cause in causes:
-        if cause.shown is None or manifests.of_kind("Node"):
-            yield cause
-        elif not (cause.about_nodes and cause.weight in (Severity.WARNING, Severity.NOTE)):
-            yield _downgrade_for_generated_nodes(cause)
+    for finding in causes:
+        if finding.shown is None or manifests.of_kind("Node"):
+            yield finding
+        elif not (finding.about_nodes and finding.weight in (Severity.WARNING, Severity.NOTE)):
+            yield _downgrade_for_generated_nodes(finding)
 
 
 def why_not_simulated(manifests: Manifests) -> str:
     """Return why these manifests are not simulated, or "" if they are."""
-    only = describe_unchecked_input(manifests)
-    if only:
-        return f"the input has only kinds that are neither simulated nor checked: {only}"
+    unchecked_kinds = describe_unchecked_input(manifests)
+    if unchecked_kinds:
+        return f"the input has only kinds that are neither simulated nor checked: {unchecked_kinds}"
     return describe_excess_pods(manifests)

@@ -16,7 +16,7 @@ def format_unread_counts(unread: Iterable[UnreadInput]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
     distinct = {each.identity: each for each in unread}
     nouns = Counter(each.noun for each in distinct.values())
-    return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
+    return " and ".join(format_count(count, noun) for noun, count in nouns.most_common())
 
 
 def pass_verdict_caveats(checked: CheckResult) -> list[str]:
@@ -35,8 +35,8 @@ def format_scope(checked: CheckResult) -> str:
     excluded = [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]
     for verb, unread in (("skipped", checked.skipped), ("left out", excluded)):
         parts += [f"{verb} {format_unread_counts(unread)}"] if unread else []
-    if operated := _custom_resources_with_pods(checked):
-        parts.append(f"not the pods of {format_count(len(operated), 'custom resource')}")
+    if with_pods := _custom_resources_with_pods(checked):
+        parts.append(f"not the pods of {format_count(len(with_pods), 'custom resource')}")
     return ", ".join(parts)
 
 
@@ -48,7 +48,7 @@ def _custom_resources_with_pods(checked: CheckResult) -> list[str]:
 
 
 def encode_scope(checked: CheckResult) -> dict[str, Any]:
-    """Return the same as JSON data, with each part that was not read."""
+    """Return what was checked as JSON data, with each part of the input that was not read."""
     return {
         **({"change": checked.change.as_json()} if checked.change else {}),
         "workloads": checked.workloads,

@@ -1,4 +1,7 @@
-"""Helpers for experiments in which each container of a pod follows a script."""
+"""Helpers for experiments in which each container of a pod follows a script.
+
+A script is a ``Behaviour``, which the model looks up by the container's image.
+"""
 
 from __future__ import annotations
 

@@ -55,19 +55,19 @@ def downgrade_if_routine(finding: ManifestFinding, manifests: Manifests) -> Mani
 
 
 def _is_routine(finding: ManifestFinding, manifests: Manifests) -> bool:
-    kind = finding.type.id
-    if kind == "zone-loss-outage":
+    type_id = finding.type.id
+    if type_id == "zone-loss-outage":
         return not manifests.of_kind("Node") or service_has_one_pod(finding, manifests)
-    if kind == "drain-outage":
+    if type_id == "drain-outage":
         return service_has_one_pod(finding, manifests)
-    if kind == "rollout-outage":
+    if type_id == "rollout-outage":
         # A rolling update of one pod needs no downtime, so maxUnavailable: 1 is a mistake there.
         owner = object_index(manifests).to_change(finding)
         is_rolling = getattr(owner, "kind", "") == "Deployment" and (
             owner.spec.strategy.type != "Recreate"
         )
         return not is_rolling and service_has_one_pod(finding, manifests)
-    return kind in ROUTINE_NOTES
+    return type_id in ROUTINE_NOTES
 
 
 def service_has_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:

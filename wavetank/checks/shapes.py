@@ -26,7 +26,10 @@ IRRELEVANT_POD_FIELDS = frozenset(
     {"serviceAccount", "serviceAccountName", "automountServiceAccountToken", "securityContext"}
     | {"imagePullSecrets"}
 )
-"""These decide whether a pod starts at all, which is checked for every workload at startup."""
+"""The pod fields that are not part of the shape.
+
+They decide whether a pod starts at all, which is checked for every workload at startup.
+"""
 
 PROBE_HANDLERS = frozenset({"exec", "grpc", "httpGet", "tcpSocket"})
 NODE_LOCAL_VOLUMES = frozenset({"configMap", "secret", "emptyDir", "projected", "downwardAPI"})
@@ -58,8 +61,8 @@ def workload_shapes(plane: ControlPlane) -> dict[str, str]:
         spec = encode_object(budget)["spec"] | {"selector": None}
         relate(budget, budget.spec.selector, json.dumps(spec, sort_keys=True))
     for scaler in plane.objects("HorizontalPodAutoscaler"):
-        to = scaler.spec.scale_target_ref
-        target = f"{to.kind} {scaler.metadata.namespace}/{to.name}"
+        ref = scaler.spec.scale_target_ref
+        target = f"{ref.kind} {scaler.metadata.namespace}/{ref.name}"
         related.get(target, []).append(kind_and_key_of(scaler))
     specs = {name: _relevant_spec(owner) for name, owner in owners.items()}
     for name, spec in specs.items():
@@ -81,19 +84,21 @@ def workload_shapes(plane: ControlPlane) -> dict[str, str]:
 
 def total_pod_resources(owner: Any) -> Counter[str]:
     """Return the requests and limits of a workload's pod, summed for each kind of container."""
-    spec, size = owner.spec.template.spec, Counter[str]()
-    for part, containers in (("init", spec.init_containers), ("main", spec.containers)):
+    spec, totals = owner.spec.template.spec, Counter[str]()
+    for container_type, containers in (("init", spec.init_containers), ("main", spec.containers)):
         for resources in (each.resources for each in containers):
             for bound, amounts in (("requests", resources.requests), ("limits", resources.limits)):
-                size.update({f"{part} {bound} {name}": n for name, n in amounts.items()})
-    return size
+                totals.update(
+                    {f"{container_type} {bound} {name}": n for name, n in amounts.items()}
+                )
+    return totals
 
 
 def _relevant_spec(owner: Any) -> dict[str, Any]:
     spec = encode_object(owner)["spec"]
     pod = _without_keys(spec["template"]["spec"], IRRELEVANT_POD_FIELDS)
-    for part in ("containers", "initContainers"):
-        pod[part] = [_relevant_container(each, pod) for each in pod.get(part) or ()]
+    for field in ("containers", "initContainers"):
+        pod[field] = [_relevant_container(each, pod) for each in pod.get(field) or ()]
     pod["volumes"] = [each for each in pod.get("volumes") or () if not NODE_LOCAL_VOLUMES & {*each}]
     annotations = owner.spec.template.annotations.items()
     declared = {key: value for key, value in annotations if "wavetank" in key}

@@ -32,6 +32,8 @@ from wavetank.model.frozen_map import FrozenMap
 MAX_SMALL_CLUSTER_NODES = 4
 
 MAX_EXTRA_COMPLETIONS = 6
+"""The most completions of a simulated Job beyond its parallelism."""
+
 
 ADMISSION_KINDS = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefinition")
 """The kinds that affect the admission of pods and custom resources."""
@@ -42,21 +44,22 @@ def build_small_cluster_config(
 ) -> KubeConfig:
     """Return the configuration with only these objects, at most ``nodes`` nodes, and no faults."""
     objects = [cap_job_completions(_without_unmet_affinity(obj, objects)) for obj in objects]
-    spaces = {"", *(obj.metadata.namespace for obj in objects)}
+    namespaces = {"", *(obj.metadata.namespace for obj in objects)}
     names = set(map(kind_and_key_of, objects))
     is_custom = any(isinstance(obj, CustomResource) for obj in objects)
+    # The last kind, CustomResourceDefinition, is needed only for custom resources.
     kinds = ADMISSION_KINDS if is_custom else ADMISSION_KINDS[:-1]
-    around = [
+    context_objects = [
         obj
         for obj in config.objects
-        if (obj.kind == Namespace.kind and obj.metadata.name in spaces)
-        or (obj.kind in kinds and obj.metadata.namespace in spaces)
+        if (obj.kind == Namespace.kind and obj.metadata.name in namespaces)
+        or (obj.kind in kinds and obj.metadata.namespace in namespaces)
     ]
     return evolve(
         config,
         nodes=_choose_nodes(config.nodes, objects, nodes),
         objects=(
-            *(obj for obj in around if kind_and_key_of(obj) not in names),
+            *(obj for obj in context_objects if kind_and_key_of(obj) not in names),
             *map(as_initial_object, objects),
         ),
         edits=(),
@@ -80,28 +83,31 @@ def _without_unmet_affinity(obj: Any, objects: Sequence[Any]) -> Any:
     return with_pod_spec(obj, evolve(pod.spec, affinity=evolve(affinity, pod_affinity=None)))
 
 
-def _choose_nodes(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[Node, ...]:
-    """Choose at most ``most`` nodes, preferring those that accept the pods and alternating
-    zones.
+def _choose_nodes(
+    nodes: Sequence[Node], objects: Sequence[Any], max_nodes: int
+) -> tuple[Node, ...]:
+    """Choose at most ``max_nodes`` nodes, preferring those that accept the pods.
+
+    Among equally suitable nodes, the zones alternate.
     """
-    if len(nodes) <= most:
+    if len(nodes) <= max_nodes:
         return tuple(nodes)
     pods = [pod for pod in map(representative_pod, objects) if pod is not None]
-    seen: Counter[tuple[int, str]] = Counter()
+    group_sizes: Counter[tuple[int, str]] = Counter()
 
     def rank(node: Node) -> tuple[int, int]:
         name = node.metadata.name
-        against = sum(
+        unfit_pods = sum(
             pod.spec.node_name != name
             if pod.spec.node_name
             else find_unfit_reason(pod, node, {name: node}, ()) is not None
             for pod in pods
         )
-        sort = against, node.metadata.labels.get(ZONE_KEY, "")
-        seen[sort] += 1
-        return against, seen[sort]
+        group = unfit_pods, node.metadata.labels.get(ZONE_KEY, "")
+        group_sizes[group] += 1
+        return unfit_pods, group_sizes[group]
 
-    return tuple(sorted(nodes, key=rank)[:most])
+    return tuple(sorted(nodes, key=rank)[:max_nodes])
 
 
 def with_capped_job_completions(config: KubeConfig) -> KubeConfig:
@@ -119,12 +125,12 @@ def cap_job_completions(obj: Any) -> Any:
 
 
 def _with_capped_completions(spec: JobSpec) -> JobSpec:
-    most = (spec.parallelism or 1) + MAX_EXTRA_COMPLETIONS
-    if (spec.completions or 0) <= most:
+    limit = (spec.parallelism or 1) + MAX_EXTRA_COMPLETIONS
+    if (spec.completions or 0) <= limit:
         return spec
-    failed = spec.max_failed_indexes and min(spec.max_failed_indexes, most)
+    max_failed = spec.max_failed_indexes and min(spec.max_failed_indexes, limit)
     # A success policy may name indexes that no longer exist.
-    return evolve(spec, completions=most, max_failed_indexes=failed, success_policy=None)
+    return evolve(spec, completions=limit, max_failed_indexes=max_failed, success_policy=None)
 
 
 def estimate_pod_count(config: KubeConfig) -> int:

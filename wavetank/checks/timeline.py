@@ -39,6 +39,8 @@ from wavetank.model.services.outcome import ANSWERED, Requested
 SCALED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 SUMMARIZED_ROUNDS = 4
+"""The number of rounds of the recovery phase whose events are listed."""
+
 
 ALWAYS_LISTED_LAST_EVENTS = 5
 """The number of final events that are always listed. Earlier ones are collapsed."""
@@ -58,22 +60,24 @@ USER_ACTIONS = (
 
 
 def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
-    """Return the user operations of a failed run, and the changes to pods, nodes and replica
-    counts.
+    """Return a failed run's user operations, and its changes to pods, nodes and replicas.
 
     ``with_evidence``: end with the invariant's evidence, for a finding that is worded differently.
     """
+    # Each line comes with whether it describes a user's action.
     lines: list[tuple[str, bool]] = []
     state = Run(run.model, run.config, run.checker).state  # cached, unlike model.start
     evidence = run.findings[0].evidence
     names = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
-    named = {_workload_key(name.partition(" ")[2]) for name in names if name and not with_evidence}
+    workloads = {
+        _workload_key(name.partition(" ")[2]) for name in names if name and not with_evidence
+    }
     for action in (*run.actions, *_first_recovery_rounds(run)):
-        moved = run.model.step(state, action)
-        state = moved.state
+        step = run.model.step(state, action)
+        state = step.state
         if isinstance(action, USER_ACTIONS):
             lines.append((_describe_action(action, run), True))
-        lines += [(line, False) for line in _describe_observations(moved.observed, named)]
+        lines += [(line, False) for line in _describe_observations(step.observed, workloads)]
     summary = [] if lines and lines[0][1] else ["the manifests are applied"]
     for is_user_action, group in groupby(lines[:-ALWAYS_LISTED_LAST_EVENTS], key=itemgetter(1)):
         texts = [line for line, _ in group]
@@ -117,9 +121,7 @@ def _patched_fields(body: Any, prefix: str) -> Iterator[str]:
 
 
 def _workload_key(key: str) -> str:
-    """Return ``default/web`` for its ReplicaSet ``default/web-1``, or for one of that set's
-    pods.
-    """
+    """Return ``default/web`` for the ReplicaSet ``default/web-1`` or one of its pods."""
     return re.sub(r"(-\d+(c\d+)?)+$", "", key)
 
 
@@ -130,53 +132,63 @@ def _first_recovery_rounds(run: Run[Any]) -> tuple[Action, ...]:
     return run.recovery.actions[: max(run.recovery.round_ends[:SUMMARIZED_ROUNDS], default=0)]
 
 
-def _describe_observations(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:
-    """Describe node changes, failed requests and the workloads in ``named`` (all, if it is
-    empty).
+def _describe_observations(observed: tuple[Any, ...], workloads: set[str]) -> Iterator[str]:
+    """Describe node changes, failed requests, and changes to these ``workloads``.
+
+    An empty set stands for all workloads.
     """
-    for seen in observed:
-        if isinstance(seen, ApiEvent) and (text := _describe_event(seen)):
-            if not named or seen.kind == "Node" or _workload_key(seen.key) in named:
+    for observation in observed:
+        if isinstance(observation, ApiEvent) and (text := _describe_event(observation)):
+            if (
+                not workloads
+                or observation.kind == "Node"
+                or _workload_key(observation.key) in workloads
+            ):
                 yield text
-        elif isinstance(seen, Requested) and seen.outcome.fate != ANSWERED:
-            yield seen.sentence()
+        elif isinstance(observation, Requested) and observation.outcome.fate != ANSWERED:
+            yield observation.sentence()
 
 
-def _describe_event(seen: ApiEvent) -> str:
+def _describe_event(event: ApiEvent) -> str:
     """Describe an API event in a few words, or return "" for one of little interest."""
-    was, now = seen.before, seen.obj
-    if seen.kind == "Pod":
-        return f"pod {seen.key} {change}" if (change := _describe_pod_change(seen)) else ""
+    before, after = event.before, event.obj
+    if event.kind == "Pod":
+        return f"pod {event.key} {change}" if (change := _describe_pod_change(event)) else ""
     if (
-        seen.kind == "Node"
-        and was is not None
-        and seen.verb != "deleted"
-        and now.spec.unschedulable > was.spec.unschedulable
+        event.kind == "Node"
+        and before is not None
+        and event.verb != "deleted"
+        and after.spec.unschedulable > before.spec.unschedulable
     ):
-        return f"node {seen.key} is cordoned"
-    if seen.kind in SCALED_KINDS and was is not None and now.spec.replicas != was.spec.replicas:
+        return f"node {event.key} is cordoned"
+    if (
+        event.kind in SCALED_KINDS
+        and before is not None
+        and after.spec.replicas != before.spec.replicas
+    ):
         return (
-            f"{seen.kind} {seen.key} is scaled from {was.spec.replicas} to {now.spec.replicas} "
+            f"{event.kind} {event.key} is scaled from "
+            f"{before.spec.replicas} to {after.spec.replicas} "
             "replicas"
         )
     return ""
 
 
-def _describe_pod_change(seen: ApiEvent) -> str:
-    was, now = seen.before, seen.obj
-    if seen.verb == "deleted":
+def _describe_pod_change(event: ApiEvent) -> str:
+    before, after = event.before, event.obj
+    if event.verb == "deleted":
         return "is deleted"
-    if was is None:
+    if before is None:
         return "is created"
-    if now.metadata.deletion_timestamp is not None and was.metadata.deletion_timestamp is None:
-        return f"is marked for deletion by {seen.by}"
-    if now.spec.node_name != was.spec.node_name:
-        return f"is scheduled to {now.spec.node_name}"
-    if now.status.phase == "Failed" != was.status.phase and now.status.reason:
-        return f"fails: {now.status.reason}"
-    for old, new in zip(container_statuses_of(was), container_statuses_of(now), strict=False):
+    if after.metadata.deletion_timestamp is not None and before.metadata.deletion_timestamp is None:
+        return f"is marked for deletion by {event.by}"
+    if after.spec.node_name != before.spec.node_name:
+        return f"is scheduled to {after.spec.node_name}"
+    if after.status.phase == "Failed" != before.status.phase and after.status.reason:
+        return f"fails: {after.status.reason}"
+    for old, new in zip(container_statuses_of(before), container_statuses_of(after), strict=False):
         if new.restart_count > old.restart_count:
             return f"restarts container {new.name}"
-    if now.status.ready != was.status.ready:
-        return "is ready" if now.status.ready else "is no longer ready"
+    if after.status.ready != before.status.ready:
+        return "is ready" if after.status.ready else "is no longer ready"
     return ""

@@ -207,7 +207,7 @@ def run(options: argparse.Namespace) -> int:
         serving(
             *options.paths,
             config=None if session is None else session.config,
-            model=session.state if session is not None else MODEL_NAMES[options.model],
+            model=session.model if session is not None else MODEL_NAMES[options.model],
             time=time_mode if options.time is None else options.time,
             faults=FaultOptions(seed, faults, without, client),
             port=options.port,

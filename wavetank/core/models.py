@@ -2,7 +2,7 @@
 
 Each entry gives a model's ``Model``, its view, its invariants, and whether it runs controllers. No
 other part of the simulator refers to a model by name. Users add models, and add rules and
-controllers to existing ones, through ``wavetank.own``.
+controllers to existing ones, through ``wavetank.core.registration``.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def _fixed_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], M
 def _model_factory_with_controllers(
     module: str, stock: str, make: str
 ) -> Callable[[tuple[Controller, ...]], Model[Any]]:
-    """Return a factory that uses the model ``stock``, or calls ``make`` for custom controllers."""
+    """Return a factory that uses the model ``stock``, or ``make`` for custom controllers."""
     return lambda controllers: (
         import_object(f"{module}:{make}")(controllers)
         if controllers
@@ -82,7 +82,7 @@ def _model_factory_with_controllers(
 
 
 def _served_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
-    """Return a factory for a served model. The model without custom controllers is cached."""
+    """Return a factory for a served model. The one without custom controllers is cached."""
     default_model = cache(lambda: _build_served_model(reference, ()))
     return lambda controllers: (
         _build_served_model(reference, controllers) if controllers else default_model()
@@ -252,10 +252,10 @@ def huntable_model_names() -> tuple[str, ...]:
 
 
 def invariant_modules_of(name: str) -> tuple[str, ...]:
-    """Return the modules that declare a model's invariants; none for an unregistered model."""
+    """Return the modules that declare a model's invariants; none if it is not registered."""
     entry = _models.get(name)
-    places = () if entry is None else entry.invariants
-    return tuple(module for place in places for module in invariant_modules(place))
+    packages = () if entry is None else entry.invariants
+    return tuple(module for package in packages for module in invariant_modules(package))
 
 
 def model_entry_named(name: str) -> ModelEntry:
@@ -270,15 +270,15 @@ def model_entry_named(name: str) -> ModelEntry:
 
 def variants_of(name: str) -> Mapping[str, Any]:
     """Return a model's named variants: configurations that make rare behaviour frequent."""
-    place = model_entry_named(name).variants
-    found: Mapping[str, Any] = import_object(place) if place else {}
+    reference = model_entry_named(name).variants
+    found: Mapping[str, Any] = import_object(reference) if reference else {}
     return found
 
 
 def config_sampler_of(name: str) -> Callable[[Any], Any] | None:
     """Return the function that draws a random configuration for a model, or None."""
-    place = model_entry_named(name).swarm
-    return import_object(place) if place else None
+    reference = model_entry_named(name).swarm
+    return import_object(reference) if reference else None
 
 
 def model_named(name: str) -> Model[Any]:
@@ -295,7 +295,7 @@ def model_named(name: str) -> Model[Any]:
         raise BadInput(f"{locations}: {error}") from None
     for each in _added_rules(name):
         is_inherited = each not in _rules.get(name, ())
-        if is_inherited and any(row.name == each.what.name for row in model.rules):
+        if is_inherited and any(model_rule.name == each.what.name for model_rule in model.rules):
             continue
         try:
             model = model.with_rules(_adapt_rule_to_model(each.what, entry, model))
@@ -310,7 +310,7 @@ def is_fault_rule(rule: Row[Any]) -> bool:
 
 
 def _adapt_rule_to_model(rule: Row[Any], entry: ModelEntry, model: Model[Any]) -> Row[Any]:
-    """Return a custom rule as a row of ``model``. A fault can then take that model's actions."""
+    """Return a custom rule as a rule of ``model``, whose actions a fault can then take."""
     if not isinstance(rule, Rule) or not is_fault_rule(rule):
         return rule
     if not entry.lift:
@@ -338,8 +338,12 @@ def custom_faults(model: Model[Any]) -> tuple[str, ...]:
     added = {rule.action for rule in rules}
     if not added:
         return ()
-    shared = {row.fault for row in model.rules if row.action not in added}
-    own = {row.fault for row in model.rules if row.fault and row.action in added}
+    shared = {model_rule.fault for model_rule in model.rules if model_rule.action not in added}
+    own = {
+        model_rule.fault
+        for model_rule in model.rules
+        if model_rule.fault and model_rule.action in added
+    }
     return tuple(name for name in sorted(own - shared) if name not in built_in_faults())
 
 
@@ -347,7 +351,9 @@ def custom_faults(model: Model[Any]) -> tuple[str, ...]:
 def built_in_faults() -> frozenset[str]:
     """Return the budgets of all built-in faults. The other models have those of these two."""
     models = (entry.make(()) for entry in BUILT_IN_MODELS if entry.name in ("raft", "kube"))
-    return frozenset(row.fault for model in models for row in model.rules if row.fault)
+    return frozenset(
+        model_rule.fault for model in models for model_rule in model.rules if model_rule.fault
+    )
 
 
 def has_user_extensions(name: str) -> bool:

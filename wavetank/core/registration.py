@@ -65,13 +65,13 @@ def add_rule(model: str, rule: Row[Any]) -> None:
         rule = evolve(rule, fault=_fault_budget_for(model_named(model), rule, place))
     register_rule(model, rule, place)
     built_model = model_named(model)
-    row = next(each for each in built_model.rules if each.action is rule.action)
-    if row.fault in custom_faults(
+    added_rule = next(each for each in built_model.rules if each.action is rule.action)
+    if added_rule.fault in custom_faults(
         built_model
     ):  # or the rule would be disabled, and not be exercised
         start = built_model.start(UNRESTRICTED.apply(built_model, built_model.config()))
         built_model = evolve(built_model, start=lambda config: start)
-    exercise_rule(built_model, row, place)
+    exercise_rule(built_model, added_rule, place)
 
 
 def _fault_budget_for(model: Model[Any], rule: Rule[Any], place: str) -> str:
@@ -85,8 +85,8 @@ def _fault_budget_for(model: Model[Any], rule: Rule[Any], place: str) -> str:
     limits = getattr(getattr(config, "kube", config), "faults", None)
     if limits is None or name in limits:
         return name
-    what = f"{place}: the rule for {rule.action.__name__}"
-    check_new_fault_name(model.name, name, {*map(fault_label, others)}, what)
+    error_prefix = f"{place}: the rule for {rule.action.__name__}"
+    check_new_fault_name(model.name, name, {*map(fault_label, others)}, error_prefix)
     return snake_case(name)
 
 
@@ -104,8 +104,8 @@ def add_controller(
     place = caller_location()
     check_controller(controller, place)
     for kind in controller.kinds:
-        if (meant := built_in_kind_for(kind)) not in (None, kind):
-            raise BadInput(f"{place}: unknown kind {kind!r}; did you mean {meant!r}?")
+        if (built_in_kind := built_in_kind_for(kind)) not in (None, kind):
+            raise BadInput(f"{place}: unknown kind {kind!r}; did you mean {built_in_kind!r}?")
     try:
         register_controller(controller, place)
     except ValueError as error:

@@ -239,26 +239,30 @@ class Scene:
         if self.events is not None:
             yield from self.events(state, action, done)
             return
-        if (moved := self.arrow(state, action)) is not None:
-            yield moved
-        lane = moved.target if moved else next(iter(self.actors(action)), "")
+        if (step_arrow := self.arrow(state, action)) is not None:
+            yield step_arrow
+        lane = step_arrow.target if step_arrow else next(iter(self.actors(action)), "")
         yield from (Note(lane, text) for text in map(self.said, done.observed) if text)
 
     @keyword_aliases(world="state")
     def describe_action(self, state: Any, action: Action) -> str:
         """Describe an action, including the message that it carries in the given state."""
-        moved = self.arrow(state, action)
+        step_arrow = self.arrow(state, action)
         text = action.sentence()
-        return text if moved is None or not moved.is_news else f"{text}: {moved.message}"
+        return (
+            text
+            if step_arrow is None or not step_arrow.is_news
+            else f"{text}: {step_arrow.message}"
+        )
 
 
 def diff_cards(before: Iterable[Card], after: Iterable[Card]) -> Iterator[FactChange]:
     """Yield each line that differs, in the order of ``after``, then the removed lines."""
-    was = {(card.lane, fact.label): fact for card in before for fact in card.facts}
+    old_facts = {(card.lane, fact.label): fact for card in before for fact in card.facts}
     for card in after:
         for fact in card.facts:
-            old = was.pop((card.lane, fact.label), None)
+            old = old_facts.pop((card.lane, fact.label), None)
             if old != fact:
                 yield FactChange(card.lane, fact.label, old, fact)
-    for (lane, label), old in was.items():
+    for (lane, label), old in old_facts.items():
         yield FactChange(lane, label, old, None)

@@ -51,14 +51,17 @@ def generated_secret_names(item: LocatedValue) -> Iterator[str]:
 def keda_min_replicas(item: LocatedValue) -> Iterator[tuple[str, int]]:
     """For a KEDA ScaledObject, yield its target's kind and key with its ``minReplicaCount``."""
 
-    def said(default: Any, *path: str) -> Any:
+    def value_or(default: Any, *path: str) -> Any:
         found = _lookup_path(item, *path)
         return found.value if found and isinstance(found.value, type(default)) else default
 
-    if said("", "kind") == "ScaledObject":
+    if value_or("", "kind") == "ScaledObject":
         target = ("spec", "scaleTargetRef")
-        key = f"{said('default', 'metadata', 'namespace')}/{said('', *target, 'name')}"
-        yield f"{said('Deployment', *target, 'kind')} {key}", said(0, "spec", "minReplicaCount")
+        key = f"{value_or('default', 'metadata', 'namespace')}/{value_or('', *target, 'name')}"
+        yield (
+            f"{value_or('Deployment', *target, 'kind')} {key}",
+            value_or(0, "spec", "minReplicaCount"),
+        )
 
 
 def _lookup_path(item: LocatedValue | None, *path: str) -> LocatedValue | None:

@@ -26,12 +26,13 @@ _STORAGE_KINDS = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 
 
 class InputCompleteness(Enum):
-    """How far manifests can be taken for all that there is.
+    """Whether the manifests are everything that is installed in their cluster.
 
     - ``WHOLE``: the user gave one release, or a dump of a cluster.
     - ``RELEASE``: they are the only release inside a repository. Its cluster is unknown.
     - ``PARTIAL``: they are several releases, or were found in a repository.
-    - ``CHANGE``: they are compared with another version, which shares their surroundings.
+    - ``CHANGE``: they are compared with another version, which is installed beside the same
+      objects.
     """
 
     WHOLE = auto()

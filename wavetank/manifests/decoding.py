@@ -71,8 +71,8 @@ def read_built_in_object(item: LocatedValue, place: SourceLocation) -> tuple[Any
     try:
         obj, found = read_object(row, item, place, {})
     except LocatedError as error:
-        at = evolve(error.place, object=place.object)
-        raise LocatedError(at, error.problem, error.defect) from None
+        location = evolve(error.place, object=place.object)
+        raise LocatedError(location, error.problem, error.defect) from None
     return obj, evolve(found, object=place.object)
 
 
@@ -114,7 +114,11 @@ def read_object(
     defined: CustomKindTable,
     excused: ErrorFilter | None = None,
 ) -> tuple[Any, SourceLocation]:
-    """Decode, default and validate an object as the API server would. Also return its location."""
+    """Decode, default and validate an object as the API server would.
+
+    Also return its location. ``row`` is its kind, ``defined`` the custom kinds that CRDs define,
+    and ``excused`` selects the validation errors to tolerate.
+    """
     metadata = item.value.get("metadata")
     name = ""
     if metadata is not None and isinstance(metadata.value, dict):
@@ -159,8 +163,8 @@ def read_object(
     obj = prepare_for_storage(deduplicate_owner_references(obj))
     if is_event:
         return obj, place
-    sent = validate_manifest_object(obj, data["apiVersion"], current_disabled_gates())
-    for cause in validate_object(obj) if obj.metadata.uid else sent:
+    manifest_errors = validate_manifest_object(obj, data["apiVersion"], current_disabled_gates())
+    for cause in validate_object(obj) if obj.metadata.uid else manifest_errors:
         if excused is None or not excused(cause):
             raise _located_error(_prefer_schema_error(cause, data, struct), item, place)
     return _apply_crd_schema(obj, row, item, place), place
@@ -169,19 +173,19 @@ def read_object(
 def field_warnings(row: Kind, item: LocatedValue, place: SourceLocation) -> list[ReaderWarning]:
     """Return warnings about the fields of a valid object that a cluster may treat differently."""
     if row.schema is not None:
-        id, found = (
+        warning_id, found = (
             "pattern-not-understood",
             values_with_unsupported_pattern(item.plain(), row.schema.root),
         )
     elif row.kind == "StatefulSet" and not has_field(item, ("metadata", "uid")):
-        id, found = (
+        warning_id, found = (
             "feature-gate-assumed",
             off_by_default_field_warnings(item.plain(), "apps/v1/StatefulSet"),
         )
     else:
         return []
     return [
-        ReaderWarning(id, evolve(place, path=path, line=item.line_of(path)), message)
+        ReaderWarning(warning_id, evolve(place, path=path, line=item.line_of(path)), message)
         for path, message in found
     ]
 
@@ -193,10 +197,10 @@ def _apply_crd_schema(obj: Any, row: Kind, item: LocatedValue, place: SourceLoca
     for path in prune_and_default_object(item.plain(), row.schema)[1]:
         raise _located_error(Cause(path, UNKNOWN_FIELD, "unknown field"), item, place)
     obj = prune_and_default_resource(obj, row)
-    terms = HandlerOptions(
+    options = HandlerOptions(
         row=row, admission=Admission(rules=None if obj.metadata.uid else load_cel_evaluator())
     )
-    for cause in validate_custom_resource(obj, None, terms):
+    for cause in validate_custom_resource(obj, None, options):
         if not isinstance(cause, CelEvaluationCause):  # may be a limit of our CEL evaluator
             raise _located_error(cause, item, place)
     return obj
@@ -212,11 +216,11 @@ def _prefer_schema_error(cause: Cause, data: Any, struct: str | None) -> Cause:
 
 def _located_error(cause: Cause, item: LocatedValue, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
-    at = evolve(place, path=cause.field, line=item.line_of(cause.field))
+    location = evolve(place, path=cause.field, line=item.line_of(cause.field))
     defects = {UNKNOWN_FIELD: InputErrorType.UNKNOWN_FIELD, REQUIRED: InputErrorType.INCOMPLETE}
     defect = defects.get(cause.reason, InputErrorType.OTHER)
     return LocatedError(
-        at,
+        location,
         cause.message,
         InputErrorType.FEATURE_GATE if isinstance(cause, FeatureGateCause) else defect,
     )

@@ -145,12 +145,13 @@ def _with_sops_placeholders(item: LocatedValue) -> LocatedValue:
     fields = dict(item.value)
     if "sops" not in fields or not isinstance(fields.pop("sops").value, dict):
         return item
-    for name, blank in (("data", "e30="), ("stringData", "{}")):
+    # "e30=" is "{}" in base64.
+    for name, placeholder in (("data", "e30="), ("stringData", "{}")):
         if string_or_empty(fields.get("kind")) == "Secret" and name in fields:
             values = fields[name].value
             if isinstance(values, dict):
                 values = {
-                    key: LocatedValue(blank, each.line)
+                    key: LocatedValue(placeholder, each.line)
                     if string_or_empty(each)[:4] == SOPS_ENCRYPTED_PREFIX
                     else each
                     for key, each in values.items()
@@ -191,25 +192,25 @@ def _expand_lists(
         )
         raise evolve(place, path=path, line=document.line).error(message)
     kind, items = string_or_empty(value.get("kind")), value.get("items")
-    base = kind.removesuffix("List")
+    item_kind = kind.removesuffix("List")
     metadata = value.get("metadata")
     named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
-    if not kind.endswith("List") or (base and (items is None or named)):
+    if not kind.endswith("List") or (item_kind and (items is None or named)):
         yield document, evolve(place, path=path, line=document.line)
         return
     if items is None or not isinstance(items.value, list):
         raise evolve(place, path="items").error("expected a list of objects")
     for number, item in enumerate(items.value):
-        if base and isinstance(item.value, dict) and "kind" not in item.value:
+        if item_kind and isinstance(item.value, dict) and "kind" not in item.value:
             inherited = {
-                "kind": LocatedValue(base, item.line),
+                "kind": LocatedValue(item_kind, item.line),
                 "apiVersion": value.get("apiVersion"),
             }
             item = LocatedValue(
                 {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
             )
-        at = f"{path}.items[{number}]".lstrip(".")
-        yield from _expand_lists(item, place, at)
+        item_path = f"{path}.items[{number}]".lstrip(".")
+        yield from _expand_lists(item, place, item_path)
 
 
 def string_or_empty(given: LocatedValue | None) -> str:

@@ -97,10 +97,13 @@ class _ParsedDump:
         self._specs: dict[bytes, PodSpec] = {}
         self._metadata: dict[bytes, ObjectMeta] = {}
         self._statuses: dict[bytes, PodStatus] = {}
-        self._unknown: dict[str, dict[str, int]] = {}
-        line, counted = 1, 0
+        self._skipped_by_kind: dict[str, dict[str, int]] = {}
+        line, previous_offset = 1, 0
         for item in parse_items(text):
-            line, counted = line + text.count("\n", counted, item.starts), item.starts
+            line, previous_offset = (
+                line + text.count("\n", previous_offset, item.starts),
+                item.starts,
+            )
             place = SourceLocation(name, item.document, line)
             try:
                 is_pod = item.data["kind"] == "Pod" and item.data["apiVersion"] == "v1"
@@ -108,16 +111,16 @@ class _ParsedDump:
                     self._pod(item.data) if is_pod else _decode_builtin(item.data),
                 )
             except (UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError):
-                found = self._as_ever(item, place)
+                found = self._read_with_regular_reader(item, place)
             self.objects += found
             self.places += [place] * len(found)
 
-    def _as_ever(self, item: ParsedItem, place: SourceLocation) -> Sequence[Any]:
+    def _read_with_regular_reader(self, item: ParsedItem, place: SourceLocation) -> Sequence[Any]:
         """Parse one item with the regular reader, preserving its document and line numbers."""
         kind = f"{item.data.get('apiVersion')} {item.data.get('kind')}"
         if "kind" not in item.data and not self.objects:
             raise UnsupportedSyntax
-        if kind not in self._unknown:
+        if kind not in self._skipped_by_kind:
             excerpt = FileExcerpt(item.text, place.document, place.line)
             found = read_manifests_text([(place.file, excerpt)], _is_ignorable_error)
             is_used = any(
@@ -127,13 +130,14 @@ class _ParsedDump:
                 self.resources += found.resources
                 self.skipped.update(found.skipped)
                 return found.objects
-            self._unknown[kind] = found.skipped
-        self.skipped.update(self._unknown[kind])
+            self._skipped_by_kind[kind] = found.skipped
+        self.skipped.update(self._skipped_by_kind[kind])
         return ()
 
     def _pod(self, data: dict[str, Any]) -> Pod:
         metadata, spec, status = data["metadata"], dict(data["spec"]), data.get("status")
         name, uid, node = metadata["name"], metadata.get("uid", ""), spec.pop("nodeName", "")
+        # Only apiVersion, kind, metadata, spec and optionally status may be present.
         if not (name and type(name) is type(uid) is type(node) is str) or len(data) > 4 + (
             "status" in data
         ):
@@ -142,20 +146,21 @@ class _ParsedDump:
         if any(each["type"].startswith("PodResize") for each in conditions):
             raise UnsupportedSyntax  # its size is in the container statuses, which are skipped here
         meta = {key: value for key, value in metadata.items() if key not in _PER_POD_METADATA}
-        if given := metadata.get("annotations"):
+        if annotations := metadata.get("annotations"):
             mirror, protected = _RETAINED_ANNOTATIONS
-            if mirror in given:
+            if mirror in annotations:
                 meta["annotations"] = {mirror: ""}
-            elif protected in given:
-                meta["annotations"] = {protected: given[protected]}
+            elif protected in annotations:
+                meta["annotations"] = {protected: annotations[protected]}
         if "volumes" in spec:
             _strip_token_volume(spec)
         if node and "affinity" in spec and _is_daemon_set_pod(meta):
             spec["affinity"] = {**spec["affinity"], "nodeAffinity": None}  # differs per node
+        # Format 2 has no back references, so the bytes do not depend on object identity.
         meta_key, spec_key = marshal.dumps(meta, 2), marshal.dumps(spec, 2)
         if spec_key not in self._specs:
-            whole = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
-            self._specs[spec_key] = _decode_builtin(whole).spec
+            pod_data = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
+            self._specs[spec_key] = _decode_builtin(pod_data).spec
         if meta_key not in self._metadata:
             if any(
                 openapi.validate_against_openapi(

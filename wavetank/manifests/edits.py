@@ -56,16 +56,16 @@ class ResourceEdits:
         row = dict(chain(*map(kinds_from_crd, definitions))).get((obj.api_version, obj.custom_kind))
         schema = None if row is None else row.schema
         rules = load_cel_evaluator() if schema and schema.has_rules else None
-        self._terms = HandlerOptions(row=row, admission=Admission(rules=rules))
-        self._root = schema.root if schema else EMPTY_SCHEMA
-        self._node = property_schema(self._root, "spec") or EMPTY_SCHEMA
+        self._handler_options = HandlerOptions(row=row, admission=Admission(rules=rules))
+        self._root_schema = schema.root if schema else EMPTY_SCHEMA
+        self._node = property_schema(self._root_schema, "spec") or EMPTY_SCHEMA
         self._obj, self.spec = obj, apply_schema_defaults(thaw(obj.spec), self._node)
-        self._obj = self._having(self.spec)
+        self._obj = self._with_spec(self.spec)
         self.fields = {
             path: (value, node) for path, value, node in walk_fields(self.spec, self._node)
         }
         texts = {value for value, _ in self.fields.values() if isinstance(value, str)}
-        self._named: list[Any] = [
+        self._referenced: list[Any] = [
             each for each in objects if each.kind != obj.kind and each.metadata.name in texts
         ]
 
@@ -81,12 +81,16 @@ class ResourceEdits:
         same host, for example, would be a user error.
         """
         second: CustomResource = _with_name(self._obj, f"second-{self._obj.metadata.name}")
-        if self._is_guarded(self._root) or validate_custom_resource(second, None, self._terms):
+        if self._has_unsupported_rule(self._root_schema) or validate_custom_resource(
+            second, None, self._handler_options
+        ):
             return None
         for path, (value, _) in self.fields.items():
-            for other in self._far_others(path) if type(value) in (str, int, float) else ():
+            for other in (
+                self._distant_alternatives(path) if type(value) in (str, int, float) else ()
+            ):
                 spec = with_value_at_path(thaw(second.spec), self._node, path, other)
-                if not validate_custom_resource(self._having(spec), None, self._terms):
+                if not validate_custom_resource(self._with_spec(spec), None, self._handler_options):
                     second = evolve(second, spec=freeze(spec))
                     break
         return second
@@ -97,8 +101,8 @@ class ResourceEdits:
         """
         specs = (thaw(each.spec) for each in versions)
         texts = {v for spec in specs for _, v, _ in walk_fields(spec, {}) if isinstance(v, str)}
-        yield from self._named
-        for obj in self._named:
+        yield from self._referenced
+        for obj in self._referenced:
             if isinstance(obj, ConfigMap):
                 obj = evolve(obj, data=obj.data.set("other", "1"))
             names = alternative_values(obj.metadata.name, EMPTY_SCHEMA, "")
@@ -107,25 +111,25 @@ class ResourceEdits:
     def _versions_at(self, path: FieldPath) -> Iterator[CustomResource]:
         value, node = self.fields[path]
         tries_all_values = "enum" in node or type(value) is int or node.get("type") == "boolean"
-        allowed = (each for other in self._others(path) for each in self._edited(path, other))
+        allowed = (each for other in self._alternatives(path) for each in self._edited(path, other))
         yield from islice(allowed, None if tries_all_values else 1)
         is_set = path and value is not ABSENT
-        if is_set and self._is_free(path) and is_removable(path, self.fields[path[:-1]][1]):
+        if is_set and self._is_editable(path) and is_removable(path, self.fields[path[:-1]][1]):
             yield from self._edited(path, ABSENT)
 
-    def _others(self, path: FieldPath) -> Iterator[Any]:
+    def _alternatives(self, path: FieldPath) -> Iterator[Any]:
         value, node = self.fields[path]
-        keys = [key for each in self._named for key in getattr(each, "data", ())]
-        if self._is_free(path) and value not in keys:
+        keys = [key for each in self._referenced for key in getattr(each, "data", ())]
+        if self._is_editable(path) and value not in keys:
             yield from alternative_values(value, node, last_field_name(path))
 
-    def _far_others(self, path: FieldPath) -> Iterator[Any]:
+    def _distant_alternatives(self, path: FieldPath) -> Iterator[Any]:
         """Yield values two edits away first, so that no edit of the first object collides with
         them.
         """
         value, node = self.fields[path]
-        near = list(self._others(path))
-        if all(each.metadata.name != value for each in self._named):
+        near = list(self._alternatives(path))
+        if all(each.metadata.name != value for each in self._referenced):
             far = (
                 other
                 for each in near
@@ -138,26 +142,29 @@ class ResourceEdits:
         """Yield the object with this value, if it differs and the update is valid in both
         directions.
         """
-        old, new = self._obj, self._having(with_value_at_path(self.spec, self._node, path, value))
+        old, new = (
+            self._obj,
+            self._with_spec(with_value_at_path(self.spec, self._node, path, value)),
+        )
         if not new.spec and self._node.get("required"):
             return  # an empty spec is omitted when encoded, which bypasses required fields
         updates = ((new, old), (old, new))
         if new != old and not any(
-            validate_custom_resource(*update, self._terms) for update in updates
+            validate_custom_resource(*update, self._handler_options) for update in updates
         ):
             yield new
 
-    def _having(self, spec: Any) -> CustomResource:
+    def _with_spec(self, spec: Any) -> CustomResource:
         return evolve(self._obj, spec=freeze(apply_schema_defaults(spec, self._node)))
 
-    def _is_free(self, path: FieldPath) -> bool:
-        above = (self.fields[path[:length]][1] for length in range(len(path) + 1))
-        return not any(map(self._is_guarded, (self._root, *above)))
+    def _is_editable(self, path: FieldPath) -> bool:
+        enclosing_schemas = (self.fields[path[:length]][1] for length in range(len(path) + 1))
+        return not any(map(self._has_unsupported_rule, (self._root_schema, *enclosing_schemas)))
 
-    def _is_guarded(self, node: SchemaNode) -> bool:
+    def _has_unsupported_rule(self, node: SchemaNode) -> bool:
         return any(
             unsupported_cel_rules(
-                {X_VALIDATIONS: node.get(X_VALIDATIONS)}, self._terms.admission.rules
+                {X_VALIDATIONS: node.get(X_VALIDATIONS)}, self._handler_options.admission.rules
             )
         )
 

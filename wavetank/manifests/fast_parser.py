@@ -81,9 +81,9 @@ def _parse_float(text: str) -> int | float:
     return number
 
 
-def _skip_whitespace_and_mark(text: str, at: int, mark: str = "") -> int:
+def _skip_whitespace_and_mark(text: str, offset: int, mark: str = "") -> int:
     """Return the offset after any whitespace and ``mark``."""
-    blank = _WHITESPACE.match(text, at)
+    blank = _WHITESPACE.match(text, offset)
     if blank is None or not text.startswith(mark, blank.end()):
         raise UnsupportedSyntax
     return blank.end() + len(mark)
@@ -91,24 +91,24 @@ def _skip_whitespace_and_mark(text: str, at: int, mark: str = "") -> int:
 
 def _parse_json(text: str) -> Iterator[ParsedItem]:
     decode = json.JSONDecoder(parse_constant=int, parse_float=_parse_float).raw_decode
-    at, number = 0, 0
-    while (starts := _skip_whitespace_and_mark(text, at)) < len(text):
+    offset, number = 0, 0
+    while (starts := _skip_whitespace_and_mark(text, offset)) < len(text):
         fields: dict[str, Any] = {}
         number, is_list = number + 1, False
-        while key := _JSON_KEY.match(text, at):
-            at = key.end()
-            if key[1] != "items" or not _JSON_ITEM_SEPARATOR.match(text, at):
-                fields[key[1]], at = decode(text, at)
+        while key := _JSON_KEY.match(text, offset):
+            offset = key.end()
+            if key[1] != "items" or not _JSON_ITEM_SEPARATOR.match(text, offset):
+                fields[key[1]], offset = decode(text, offset)
                 continue
-            while comma := _JSON_ITEM_SEPARATOR.match(text, at):
-                data, at = decode(text, comma.end())
+            while comma := _JSON_ITEM_SEPARATOR.match(text, offset):
+                data, offset = decode(text, comma.end())
                 yield ParsedItem(
-                    _with_list_kind(data, fields), text[comma.end() : at], comma.end(), number
+                    _with_list_kind(data, fields), text[comma.end() : offset], comma.end(), number
                 )
-            at, is_list = _skip_whitespace_and_mark(text, at, "]"), True
-        at = _skip_whitespace_and_mark(text, at, "}")
+            offset, is_list = _skip_whitespace_and_mark(text, offset, "]"), True
+        offset = _skip_whitespace_and_mark(text, offset, "}")
         if not is_list:
-            yield ParsedItem(fields, text[starts:at], starts, number)
+            yield ParsedItem(fields, text[starts:offset], starts, number)
         elif not str(fields.get("kind")).endswith("List"):
             raise UnsupportedSyntax
 
@@ -131,68 +131,76 @@ def _field_boundary(indent: int) -> re.Pattern[str]:
 
 
 class _BlockYamlParser:
+    """Parses block-style YAML field by field.
+
+    ``parsed_blocks`` caches the result for each block of text.
+    """
+
     def __init__(self) -> None:
-        self.met: dict[str, dict[str, Any]] = {}
+        self.parsed_blocks: dict[str, dict[str, Any]] = {}
 
     def items(self, text: str) -> Iterator[ParsedItem]:
         starts, number = 4 if text.startswith("---\n") else 0, 0
         for mark in (*_YAML_DOCUMENT_SEPARATOR.finditer(text), None):
             ends, number = mark.start() if mark else len(text), number + 1
-            if listed := _YAML_ITEMS_START.search(text, starts, ends):
-                yield from self._listed(text, listed, number)
+            if items_match := _YAML_ITEMS_START.search(text, starts, ends):
+                yield from self._list_items(text, items_match, number)
             elif data := self._mapping(text[starts:ends], 0):
                 yield ParsedItem(data, text[starts:ends], starts, number)
             starts = mark.end() + 1 if mark else ends
 
-    def _listed(self, text: str, listed: re.Match[str], number: int) -> Iterator[ParsedItem]:
+    def _list_items(self, text: str, listed: re.Match[str], number: int) -> Iterator[ParsedItem]:
         after = _field_boundary(0).search(text, listed.end(), listed.endpos)
         ends = after.start() if after else listed.endpos
         fields = self._mapping(text[listed.pos : listed.start()] + text[ends : listed.endpos], 0)
         if not str(fields.get("kind")).endswith("List"):
             raise UnsupportedSyntax
-        at, dash = listed.end(), f"\n{listed[1]}- "
-        while at < ends:
-            until = found if (found := text.find(dash, at, ends)) >= 0 else ends
-            item_text = f"{listed[1]}  {text[at:until]}"
+        offset, dash = listed.end(), f"\n{listed[1]}- "
+        while offset < ends:
+            until = found if (found := text.find(dash, offset, ends)) >= 0 else ends
+            item_text = f"{listed[1]}  {text[offset:until]}"
             data = self._mapping(
                 _TOKEN_VOLUME_NAME.sub("kube-api-access", item_text), len(dash) - 1
             )
-            yield ParsedItem(_with_list_kind(data, fields), item_text, at, number)
-            at = until + len(dash)
+            yield ParsedItem(_with_list_kind(data, fields), item_text, offset, number)
+            offset = until + len(dash)
 
     def _mapping(self, text: str, indent: int, inside: str = "") -> dict[str, Any]:
         found: dict[str, Any] = {}
         size = 0
         for block in _field_boundary(indent).split(text):
-            field = self.met.get(block)
+            field = self.parsed_blocks.get(block)
             if field is None:
                 field = self._field(block, indent, inside)
             found |= field
             size += len(field)
+        # A key occurs twice.
         if size != len(found):
             raise UnsupportedSyntax
         return found
 
     def _field(self, block: str, indent: int, inside: str) -> dict[str, Any]:
         if match := _YAML_FIELD_LINE.match(block):
-            key, name, deeper = match.groups()
+            key, plain_value, child_indent = match.groups()
             if match.start(1) != indent:
                 raise UnsupportedSyntax
             if key in SKIPPED_FIELDS and inside in ("metadata", "status"):
                 return {}
-            if name and key not in YAML_KEYWORD_VALUES:
-                return {key: resolve_scalar(name) if name[0].isdigit() else name}
+            if plain_value and key not in YAML_KEYWORD_VALUES:
+                return {
+                    key: resolve_scalar(plain_value) if plain_value[0].isdigit() else plain_value
+                }
             if (
-                deeper
-                and len(deeper) > indent
+                child_indent
+                and len(child_indent) > indent
                 and key in ("metadata", "spec", "status", "template")
             ):
-                return {key: self._mapping(block[match.start(3) :], len(deeper), key)}
+                return {key: self._mapping(block[match.start(3) :], len(child_indent), key)}
             if key == "creationTimestamp" and block.endswith(('Z"', "Z'")):
                 return {key: block[match.end() + 1 : -1]}
             if key == "conditions" and inside == "status":
                 block = _TIMESTAMP_FIELD.sub(r"\1: null", block)
-        if block not in self.met:
+        if block not in self.parsed_blocks:
             values = [
                 each for _, each in parse_documents(block + "\n", "", _fall_back_to_regular_reader)
             ]
@@ -200,5 +208,5 @@ class _BlockYamlParser:
                 not isinstance(v.value, dict) or any(v.not_json()) for v in values
             ):
                 raise UnsupportedSyntax
-            self.met[block] = values[0].plain() if values else {}
-        return self.met[block]
+            self.parsed_blocks[block] = values[0].plain() if values else {}
+        return self.parsed_blocks[block]

@@ -117,23 +117,23 @@ def alternative_values(value: Any, node: SchemaNode, name: str) -> Iterator[Any]
         yield from _alternative_strings(value)
     elif isinstance(value, list):
         items = items_schema(node)
-        more = (
+        new_items = (
             [_distinct_list_item(value[-1], items, name)]
             if value
             else _values_for_unset_field(items, name)
         )
-        yield from ([*value, item] for item in more if item not in value)
+        yield from ([*value, item] for item in new_items if item not in value)
     elif node.get("additionalProperties") and name not in ("limits", "requests"):
-        more = [*value.values()][:1] or _values_for_unset_field(
+        new_items = [*value.values()][:1] or _values_for_unset_field(
             property_schema(node, "other") or {}, name
         )
-        yield from ({**value, "other": item} for item in more)
+        yield from ({**value, "other": item} for item in new_items)
 
 
 def _alternative_strings(text: str) -> Iterator[str]:
-    for words in KNOWN_ENUMS:
-        if text in words:
-            yield next(word for word in words if word != text)
+    for enum_values in KNOWN_ENUMS:
+        if text in enum_values:
+            yield next(word for word in enum_values if word != text)
             return
     if number := re.search(r"\d+(?=\D*$)", text):
         for other in (int(number[0]) + 1, abs(int(number[0]) - 1)):

@@ -25,27 +25,27 @@ class FileTree:
 
     def __init__(self, replaced: Mapping[str, bytes | str | None] | None = None) -> None:
         self.replaced = replaced or {}
-        self._added: dict[str, set[str]] = {}
-        self._real: dict[str, str] = {}
+        self._added_names: dict[str, set[str]] = {}
+        self._resolved_paths: dict[str, str] = {}
         self._contents: dict[str, bytes] = {}
         for path in (path for path, content in self.replaced.items() if content is not None):
             while (parent := os.path.dirname(path)) != path:
-                self._added.setdefault(parent, set()).add(os.path.basename(path))
+                self._added_names.setdefault(parent, set()).add(os.path.basename(path))
                 path = parent
 
     def resolve(self, path: str, links: int = 0) -> str:
         """Return the absolute path without symbolic links."""
-        if path not in self._real:
+        if path not in self._resolved_paths:
             parent, name = os.path.split(os.path.join(os.getcwd(), path).rstrip("/") or "/")
             real = os.path.normpath(f"{self.resolve(parent, links)}/{name}") if name else "/"
             real = "/" + real.lstrip("/")
             if (target := self._link_target(real)) and links < _MAX_SYMLINK_HOPS:
                 real = self.resolve(os.path.join(os.path.dirname(real), target), links + 1)
-            self._real[path] = real
-        return self._real[path]
+            self._resolved_paths[path] = real
+        return self._resolved_paths[path]
 
     def _link_target(self, path: str) -> str:
-        if path in self.replaced or path in self._added:
+        if path in self.replaced or path in self._added_names:
             target = self.replaced.get(path)
             return target if isinstance(target, str) else ""
         return os.readlink(path) if os.path.islink(path) else ""
@@ -53,7 +53,7 @@ class FileTree:
     def is_dir(self, path: str) -> bool:
         """Return whether the path is a directory, or a link to one."""
         real = self.resolve(path)
-        return real in self._added or (real not in self.replaced and os.path.isdir(real))
+        return real in self._added_names or (real not in self.replaced and os.path.isdir(real))
 
     def is_file(self, path: str) -> bool:
         """Return whether the path is a regular file, or a link to one."""
@@ -75,9 +75,9 @@ class FileTree:
     def names(self, folder: str) -> list[str]:
         """Return the sorted names in a directory. Raises ``OSError``."""
         real = self.resolve(folder)
-        on_disk = () if real in self._added and not os.path.isdir(real) else os.listdir(real)
+        on_disk = () if real in self._added_names and not os.path.isdir(real) else os.listdir(real)
         kept = (name for name in on_disk if self.replaced.get(f"{real}/{name}", b"") is not None)
-        return sorted({*kept, *self._added.get(real, ())})
+        return sorted({*kept, *self._added_names.get(real, ())})
 
     def walk(
         self, top: str, enter: Callable[[str], bool] = lambda folder: True
@@ -86,13 +86,13 @@ class FileTree:
 
         Linked directories are followed last, so that each directory is read once, by its own name.
         """
-        queue, seen = deque([top]), set()
+        queue, visited = deque([top]), set()
         while queue:
             folder = queue.popleft()
             real = self.resolve(folder)
-            if real in seen or not enter(folder):
+            if real in visited or not enter(folder):
                 continue
-            seen.add(real)
+            visited.add(real)
             try:
                 names = self.names(folder)
                 if names and os.path.isdir(real) and not os.access(real, os.X_OK):
@@ -100,12 +100,12 @@ class FileTree:
             except OSError as error:
                 yield folder, str(error.strerror)
                 continue
-            below: list[str] = []
+            subdirectories: list[str] = []
             for name in names:
                 path, is_link = os.path.join(folder, name), self._link_target(f"{real}/{name}")
                 if self.is_dir(path):
                     if name not in _IGNORED_DIRECTORIES:
-                        (queue if is_link else below).append(path)
+                        (queue if is_link else subdirectories).append(path)
                 elif self.is_file(path):
                     yield path, ""
                 elif (
@@ -114,4 +114,4 @@ class FileTree:
                     and (name.endswith(MANIFEST_SUFFIXES) or "." not in name)
                 ):
                     yield path, "it is a symbolic link to no file or directory"
-            queue.extendleft(reversed(below))
+            queue.extendleft(reversed(subdirectories))

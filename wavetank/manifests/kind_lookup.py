@@ -46,21 +46,23 @@ def resolve_kind(
             f"is missing; expected a version such as v1"
         )
     name, api_version = string_or_empty(kind), string_or_empty(api)
-    row = find_kind(api_version, name, defined)
-    if row is not None:
-        if api_version in row.gone:
-            at = evolve(place, line=api.line, path="apiVersion")
-            raise at.error(f"{name} is no longer served in {api_version}; use {row.api_version}")
-        return row
+    resolved = find_kind(api_version, name, defined)
+    if resolved is not None:
+        if api_version in resolved.gone:
+            location = evolve(place, line=api.line, path="apiVersion")
+            raise location.error(
+                f"{name} is no longer served in {api_version}; use {resolved.api_version}"
+            )
+        return resolved
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
     if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
-        at = evolve(place, line=kind.line, path="kind")
+        location = evolve(place, line=kind.line, path="kind")
         known = KINDS.get(name)
         if known is not None:
-            raise at.error(
+            raise location.error(
                 f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
             )
-        raise at.error(f"unknown kind {name!r} in {api_version}{did_you_mean(name, KINDS)}")
+        raise location.error(f"unknown kind {name!r} in {api_version}{did_you_mean(name, KINDS)}")
     _check_api_group(name, api_version, evolve(place, line=api.line, path="apiVersion"))
     return None
 
@@ -70,10 +72,12 @@ def _check_api_group(kind: str, api_version: str, place: SourceLocation) -> None
     group, _, version = api_version.rpartition("/")
     problem, known = f'no matches for kind "{kind}" in version "{api_version}"', KINDS.get(kind)
     if known is not None:
-        own = known.api_version.rpartition("/")[0]
-        is_preview = group == own and ("alpha" in version or "beta" in version)
-        is_near = SequenceMatcher(None, group[:100], own).ratio() >= MIN_MISSPELLING_RATIO
-        if "." not in group or (not is_preview and (is_near or group.endswith(".k8s.io"))):
+        expected_group = known.api_version.rpartition("/")[0]
+        is_preview = group == expected_group and ("alpha" in version or "beta" in version)
+        is_misspelt = (
+            SequenceMatcher(None, group[:100], expected_group).ratio() >= MIN_MISSPELLING_RATIO
+        )
+        if "." not in group or (not is_preview and (is_misspelt or group.endswith(".k8s.io"))):
             raise place.error(f"{problem}; use {known.api_version}")
     elif "." not in group and group not in GROUPS_WITHOUT_DOT:
         raise place.error(f"{problem}; the API group of a custom resource contains a dot")

@@ -71,9 +71,9 @@ class SourceLocation:
 
     def describe(self, message: str) -> str:
         """Return ``message`` with this location prefixed."""
-        what = f" ({_sanitize_for_terminal(self.object)})" if self.object else ""
+        object_suffix = f" ({_sanitize_for_terminal(self.object)})" if self.object else ""
         path = f"{_sanitize_for_terminal(self.path, 300)}: " if self.path else ""
-        where = f"{self.file}: document {self.document}{what}, line {self.line}: "
+        where = f"{self.file}: document {self.document}{object_suffix}, line {self.line}: "
         return f"{where}{path}{_sanitize_for_terminal(message, 600)}"
 
 
@@ -244,19 +244,22 @@ def _check_separators(text: str, file: str, first_line: int) -> str:
 
 def _is_json(text: str) -> bool:
     """Return whether the text is a JSON object, optionally followed by more JSON values."""
-    decode, rest = json.JSONDecoder().raw_decode, _NON_SPACE.search(text)
-    if rest is None or rest[0] != "{":
+    decode, next_token = json.JSONDecoder().raw_decode, _NON_SPACE.search(text)
+    if next_token is None or next_token[0] != "{":
         return False
     try:
-        while rest is not None:
-            rest = _NON_SPACE.search(text, decode(text, rest.start())[1])
+        while next_token is not None:
+            next_token = _NON_SPACE.search(text, decode(text, next_token.start())[1])
     except (ValueError, RecursionError):
         return False
     return True
 
 
 class _BaseParser:
-    """The position in a file, and the rules that YAML and JSON share."""
+    """The position in a file, and the rules that YAML and JSON share.
+
+    ``number`` is the number of the current document.
+    """
 
     def __init__(self, file: str, document: int, line: int, warn: WarningCallback) -> None:
         self.file, self.number, self.line, self.warn = file, document - 1, line, warn
@@ -343,6 +346,9 @@ class _YamlParser(_BaseParser):
 
     PyYAML's composer is not used: it rejects an anchor that is defined twice, and recurses in C
     without a limit.
+
+    For each document it counts the values that are written out and those that aliases add, and
+    tracks the greatest depth. ``anchors`` holds None for an anchor that is still being parsed.
     """
 
     def documents(self, text: str) -> Iterator[LocatedValue]:

@@ -87,11 +87,11 @@ def read_manifests(
     """
     texts: list[tuple[str, str]] = []
     passed_over: list[str] = []
-    taken = False
+    any_handled = False
     for path in paths:
         for name, text in read_manifest_texts(path, MAX_DUMP_BYTES if is_read else MAX_FILE_BYTES):
             if is_read is not None and is_read(name, text):
-                taken = True
+                any_handled = True
                 continue
             reason = _skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
             if reason is None:
@@ -105,7 +105,7 @@ def read_manifests(
         if advice:
             raise BadInput(f"{error}; {advice}") from None
         raise
-    if not manifests.objects and not manifests.skipped and not taken:
+    if not manifests.objects and not manifests.skipped and not any_handled:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
         reason = advice or next(iter(passed_over), "the input contains only comments or whitespace")
         raise BadInput(f"{names}: no manifests: {reason}")
@@ -129,9 +129,10 @@ def read_manifests_text(
 def read_documents(
     documents: Sequence[Document], excused: ErrorFilter | None = None, *, keep_going: bool = False
 ) -> Manifests:
-    """Decode and validate documents. Raises ``BadInput`` for the first error.
+    """Decode and validate documents.
 
-    With ``keep_going``, each invalid document is listed in ``unread`` instead.
+    Raises ``BadInput`` for the first error. With ``keep_going``, each invalid document is listed in
+    ``Manifests.unread`` instead.
     """
     warnings: list[ReaderWarning] = []
     invalid: list[UnreadInput] = []
@@ -150,38 +151,38 @@ def read_documents(
     objects: list[Any] = []
     places: list[SourceLocation] = []
     ignored: dict[str, int] = {}
-    sized: list[str] = []
+    with_replicas: list[str] = []
     defined = find_custom_kinds(items)
     min_replicas = dict(each for item, _ in items for each in keda_min_replicas(item))
-    stood_in = 0
+    converted_count = 0
     resources: list[Resource] = []
-    first: dict[tuple[str, str], Any] = {}
-    seen: dict[tuple[str, str, str], SourceLocation] = {}
+    first_by_key: dict[tuple[str, str], Any] = {}
+    locations_by_name: dict[tuple[str, str, str], SourceLocation] = {}
     for document in documents:
         item, place, obj = as_replica_set(document.item), document.place, None
         with reading(document):
-            row = resolve_kind(item, place, defined)
-            if row is None:
+            resolved = resolve_kind(item, place, defined)
+            if resolved is None:
                 resources.append(Resource.of(item, place))
                 kind = qualified_kind(item)
                 skipped[kind] = skipped.get(kind, 0) + 1
                 continue
-            found, place = read_object(row, item, place, defined, excused)
-            warnings += field_warnings(row, item, place)
-            if row is not KINDS.get(row.kind):
+            found, place = read_object(resolved, item, place, defined, excused)
+            warnings += field_warnings(resolved, item, place)
+            if resolved is not KINDS.get(resolved.kind):
                 resources.append(Resource.of(item, document.place))
-            known = first.setdefault((found.kind, key_of(found)), found)
+            known = first_by_key.setdefault((found.kind, key_of(found)), found)
             if known is not found and (
                 found.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
                 or (found.kind in _KINDS_ALLOWING_DUPLICATES and known == found)
                 or _differs_in_api_version(known, found)
             ):
                 continue  # files may repeat a Namespace; Events are listed in two API groups
-            _check_unique_name(found, place, seen)
+            _check_unique_name(found, place, locations_by_name)
             obj = found
-        if obj is None or row is None:
+        if obj is None or resolved is None:
             continue
-        stood_in += item is not document.item
+        converted_count += item is not document.item
         objects.append(
             _with_min_replicas(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
             if min_replicas
@@ -189,10 +190,10 @@ def read_documents(
         )
         places.append(place)
         if has_field(item, ("spec", "replicas")) and not obj.metadata.uid:
-            sized.append(f"{obj.kind} {key_of(obj)}")
+            with_replicas.append(f"{obj.kind} {key_of(obj)}")
         for path in (
             uninterpreted_field_paths(obj)
-            if row.acted_on and not isinstance(obj, _FULLY_READ_CLASSES)
+            if resolved.acted_on and not isinstance(obj, _FULLY_READ_CLASSES)
             else ()
         ):
             if _USED_UNTYPED_FIELDS.search(path) or path.startswith("status."):
@@ -204,9 +205,9 @@ def read_documents(
         tuple(places),
         skipped,
         ignored,
-        sized=frozenset(sized),
+        sized=frozenset(with_replicas),
         promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
-        stood_in=stood_in,
+        stood_in=converted_count,
         warnings=tuple(warnings),
         resources=tuple(resources),
         unread=tuple(invalid),
@@ -242,16 +243,16 @@ def _skip_reason(text: str, name: str) -> str | None:
 
 def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation]) -> None:
     """Raise ``BadInput`` if an object appears twice."""
-    seen: dict[tuple[str, str, str], SourceLocation] = {}
+    locations_by_name: dict[tuple[str, str, str], SourceLocation] = {}
     for obj, place in zip(objects, places, strict=True):
-        _check_unique_name(obj, place, seen)
+        _check_unique_name(obj, place, locations_by_name)
 
 
 def _check_unique_name(
-    obj: Any, place: SourceLocation, seen: dict[tuple[str, str, str], SourceLocation]
+    obj: Any, place: SourceLocation, locations_by_name: dict[tuple[str, str, str], SourceLocation]
 ) -> None:
     meta = obj.metadata
-    first = seen.setdefault((obj.kind, meta.namespace, meta.name), place)
+    first = locations_by_name.setdefault((obj.kind, meta.namespace, meta.name), place)
     if meta.name and first is not place:
         raise LocatedError(
             evolve(place, path="metadata.name"),

@@ -44,23 +44,27 @@ class ReleaseIndex:
         ]
         members.sort(key=lambda each: (each[1].file, each[1].line))
         instances: dict[tuple[str, str], set[str]] = {}
-        first: dict[tuple[str, str], str] = {}
+        first_instance: dict[tuple[str, str], str] = {}
         for _, place, labels, _ in members:
             if place.template and INSTANCE_LABEL in labels:
                 instances.setdefault((_chart_of(place), place.template), set()).add(
                     labels[INSTANCE_LABEL]
                 )
-                first.setdefault((place.file, _chart_of(place)), labels[INSTANCE_LABEL])
-        repeated = {chart for (chart, _), names in instances.items() if len(names) > 1}
+                first_instance.setdefault((place.file, _chart_of(place)), labels[INSTANCE_LABEL])
+        # The charts that are installed more than once, under different instance labels.
+        repeated_charts = {chart for (chart, _), names in instances.items() if len(names) > 1}
         self._names: dict[_KindAndKey, str] = {}
-        latest = dict(first)
-        for name, place, labels, notes in members:
+        latest = dict(first_instance)
+        for name, place, labels, annotated in members:
             chart = _chart_of(place)
-            release = place.release or _release_from_metadata(labels, notes)
-            if not release and chart in repeated:  # unlabelled objects go with their neighbours
-                where = place.file, chart
-                latest[where] = labels.get(INSTANCE_LABEL) or latest.get(where, chart)
-                release = f"Helm release {latest[where]}"
+            release = place.release or _release_from_metadata(labels, annotated)
+            # Unlabelled objects go with their neighbours.
+            if not release and chart in repeated_charts:
+                file_and_chart = place.file, chart
+                latest[file_and_chart] = labels.get(INSTANCE_LABEL) or latest.get(
+                    file_and_chart, chart
+                )
+                release = f"Helm release {latest[file_and_chart]}"
             elif not release and chart:
                 release = f"chart {chart}"
             elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
@@ -68,7 +72,7 @@ class ReleaseIndex:
                     f"Helm release {labels[INSTANCE_LABEL]}" if INSTANCE_LABEL in labels else ""
                 )
             self._names.setdefault(name, release)
-        self._places = {name: place for name, place, _, _ in members}
+        self._locations = {name: place for name, place, _, _ in members}
         self.count = len(set(self._names.values()) - {""})
 
     def of(self, obj: Any) -> str:
@@ -113,7 +117,7 @@ class ReleaseIndex:
 
     def place_of(self, obj: Any) -> SourceLocation | None:
         """Return where it is written, or None if the input lacks it."""
-        return self._places.get(_kind_and_key(obj))
+        return self._locations.get(_kind_and_key(obj))
 
 
 @memoize_last_call

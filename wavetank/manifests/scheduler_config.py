@@ -64,7 +64,7 @@ def read_scheduler_config(path: Path) -> SchedulerConfig:
 
 def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
     """Parse the configuration from JSON data. ``path`` names its source in error messages."""
-    at = "profiles"
+    field_path = "profiles"
     if whole.get("extenders"):
         raise BadInput(
             f"{path}: scheduler extenders are not supported; write a plugin and load it using "
@@ -74,18 +74,20 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
         profiles = []
         each: Any
         for number, each in enumerate(whole.get("profiles") or [{}]):
-            at = f"profiles[{number}]"
+            field_path = f"profiles[{number}]"
             profiles.append(_parse_profile(each, whole.get("percentageOfNodesToScore", 0)))
             build_profile(profiles[-1], custom_scheduler_plugins())
-        at = "podInitialBackoffSeconds, podMaxBackoffSeconds"
+        field_path = "podInitialBackoffSeconds, podMaxBackoffSeconds"
         backoff = whole.get("podInitialBackoffSeconds", 1), whole.get("podMaxBackoffSeconds", 10)
         return SchedulerConfig(tuple(profiles), *backoff)
     except KeyError as error:
-        raise BadInput(f"{path}: {at}: the field {error} is missing") from None
+        raise BadInput(f"{path}: {field_path}: the field {error} is missing") from None
     except (ValueError, Undecodable) as error:
-        raise BadInput(f"{path}: {at}: {error.args[0]}") from None
+        raise BadInput(f"{path}: {field_path}: {error.args[0]}") from None
     except (TypeError, AttributeError):
-        raise BadInput(f"{path}: {at}: does not match the {SCHEDULER_CONFIG_KIND} schema") from None
+        raise BadInput(
+            f"{path}: {field_path}: does not match the {SCHEDULER_CONFIG_KIND} schema"
+        ) from None
 
 
 def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:

@@ -44,8 +44,8 @@ def _version_and_list_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator
     elif isinstance(spec, list) and len(spec) > 1:
         yield path, spec[:-1]
     elif isinstance(spec, str) and path and _VERSION_FIELD.search(path[-1]):
-        later, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), spec)
-        yield path, later if found else f"{spec}-next"
+        bumped, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), spec)
+        yield path, bumped if found else f"{spec}-next"
 
 
 _VERSION_FIELD = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
@@ -54,15 +54,15 @@ _VERSION_FIELD = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
 def generate_spec_variants(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
     """Yield modified versions of the custom resources that their CRDs accept."""
     defined = {
-        names: row
+        names: kind
         for obj in objects
         if isinstance(obj, CustomResourceDefinition)
-        for names, row in kinds_from_crd(obj)
+        for names, kind in kinds_from_crd(obj)
     }
     for obj in objects:
         if not isinstance(obj, CustomResource):
             continue
-        terms = HandlerOptions(row=defined.get((obj.api_version, obj.custom_kind)))
+        options = HandlerOptions(row=defined.get((obj.api_version, obj.custom_kind)))
         spec = encode_object(obj).get("spec", {})
         to_zero: list[SpecChange] = (
             [(("replicas",), 0)] if isinstance(spec, dict) and spec.get("replicas") else []
@@ -74,7 +74,7 @@ def generate_spec_variants(objects: Sequence[KubeObject]) -> Iterator[CustomReso
             ]
             + to_zero
         )
-        yield from (each for each in versions if not validate_custom_resource(each, obj, terms))
+        yield from (each for each in versions if not validate_custom_resource(each, obj, options))
 
 
 def _with_value_at_path(spec: Any, path: tuple[str, ...], value: Any) -> Any:

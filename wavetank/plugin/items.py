@@ -105,7 +105,11 @@ class TraceFile(pytest.File):
 
 
 class TraceItem(pytest.Item):
-    """A test that replays a trace, with or without its defect."""
+    """A test that replays a trace, with or without its defect.
+
+    - ``clean``: replay it without the defect, and expect the invariant to hold.
+    - ``error``: why the file cannot be read. ``trace`` is then None.
+    """
 
     def __init__(
         self,
@@ -215,7 +219,10 @@ def _format_drift_warning(path: Path, step: int) -> str:
 
 
 class HuntItem(pytest.Item):
-    """A hunt requested with the ``--tank-...`` options."""
+    """A hunt requested on pytest's command line.
+
+    ``order`` is the request, and ``folder`` is where counterexamples are saved, if anywhere.
+    """
 
     def __init__(self, *, order: HuntRequest, folder: Path | None, **kwargs: Any) -> None:
         super().__init__(**kwargs)
@@ -282,15 +289,15 @@ def format_with_headline(trace: Trace) -> list[str]:
 
 def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None) -> list[str]:
     """Search on from a failed reference check, save what is found, and return the lines."""
-    harm = search_deviation_impact(trace)
-    if harm is None:
+    impact = search_deviation_impact(trace)
+    if impact is None:
         return []
-    if harm.stopped_by == STOPPED_BY_INTERRUPT:
+    if impact.stopped_by == STOPPED_BY_INTERRUPT:
         item.session.shouldstop = "interrupted"
-    if harm.trace is None:
-        return [harm.headline()]
-    save_counterexample(item, harm.trace, folder and folder / IMPACT_TRACE_SUBFOLDER)
-    return [harm.headline(), *format_counterexample(harm.trace)]
+    if impact.trace is None:
+        return [impact.headline()]
+    save_counterexample(item, impact.trace, folder and folder / IMPACT_TRACE_SUBFOLDER)
+    return [impact.headline(), *format_counterexample(impact.trace)]
 
 
 def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:

@@ -75,6 +75,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
 
 
 def get_int_setting(config: pytest.Config, name: str) -> int | None:
+    """Return a setting as an integer, or None if it is unset. Raises ``BadInput``."""
     text = get_setting(config, name)
     try:
         return None if text is None else int(text)
@@ -88,7 +89,7 @@ def _budget_from_options(config: pytest.Config) -> Budget:
     """
     names = ("tank_timeout", "tank_steps", "tank_budget")
     read = config.getoption if any(map(config.getoption, names)) else config.getini
-    timeout, steps, old = (read(name) for name in names)
+    timeout, steps, legacy_budget = (read(name) for name in names)
     seconds = parse_seconds(timeout) if timeout else None
     if timeout and seconds is None:
         raise BadInput(f"--tank-timeout {timeout}: expected a duration such as 30s or 2m")
@@ -96,7 +97,7 @@ def _budget_from_options(config: pytest.Config) -> Budget:
         raise BadInput(f"--tank-steps {steps}: expected a positive whole number")
     if timeout or steps:
         return Budget(seconds, int(steps) if steps else None)
-    return Budget.parse(old or DEFAULT_BUDGET)
+    return Budget.parse(legacy_budget or DEFAULT_BUDGET)
 
 
 def _restrictions_from_options(config: pytest.Config) -> Restrictions:

@@ -100,13 +100,19 @@ def pytest_cmdline_main(config: pytest.Config) -> int | None:
     pytest chooses its rootdir before it knows the option, and takes that folder for a test path. It
     would ignore the project's configuration, and save traces among the binaries.
     """
-    given = config.invocation_params
-    args = list(map(str, given.args))
-    for at in reversed(range(1, len(args))):
-        is_folder = args[at - 1] in ("--tank-real", "--tank-confirm")
-        if is_folder and not (given.dir / args[at]).resolve().is_relative_to(given.dir.resolve()):
-            args[at - 1 : at + 1] = ["=".join(args[at - 1 : at + 1])]
-    return pytest.main(args, list(given.plugins or ())) if len(args) < len(given.args) else None
+    invocation = config.invocation_params
+    args = list(map(str, invocation.args))
+    for index in reversed(range(1, len(args))):
+        is_folder = args[index - 1] in ("--tank-real", "--tank-confirm")
+        if is_folder and not (invocation.dir / args[index]).resolve().is_relative_to(
+            invocation.dir.resolve()
+        ):
+            args[index - 1 : index + 1] = ["=".join(args[index - 1 : index + 1])]
+    return (
+        pytest.main(args, list(invocation.plugins or ()))
+        if len(args) < len(invocation.args)
+        else None
+    )
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -122,9 +128,11 @@ def pytest_configure(config: pytest.Config) -> None:
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
     names = [_resolve_from_rootdir(config, name) for name in configured]
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
-    hunts = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
+    wants_hunt = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
     config.stash[_HUNTS_KEY] = []
-    if not (names or hunts or _is_option_set(config, "real") or _is_option_set(config, "confirm")):
+    if not (
+        names or wants_hunt or _is_option_set(config, "real") or _is_option_set(config, "confirm")
+    ):
         return
     from wavetank.core.extensions import load_extensions
     from wavetank.core.support.errors import BadInput
@@ -134,7 +142,7 @@ def pytest_configure(config: pytest.Config) -> None:
     try:
         load_extensions(names)
         find_releases(config)
-        if hunts:
+        if wants_hunt:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
         raise pytest.UsageError(str(error)) from None
@@ -195,12 +203,12 @@ def pytest_collection_modifyitems(
     hunts: list[pytest.Item] = [
         HuntItem.from_parent(
             session,
-            name=f"hunt[{order.name}]",
-            nodeid=f"tank::hunt[{order.name}]",
-            order=order,
+            name=f"hunt[{request.name}]",
+            nodeid=f"tank::hunt[{request.name}]",
+            order=request,
             folder=trace_folder_of(config),
         )
-        for order in config.stash[_HUNTS_KEY]
+        for request in config.stash[_HUNTS_KEY]
     ]
     items[:0] = hunts
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from wavetank.programs.kubernetes.releases import KubernetesRelease
 
 EXAMPLES_PER_REAL_RUN = 20
-"""The ``max_examples`` that buy one random run with real components, which takes seconds."""
+"""How many of ``max_examples`` count as one run with real components, which takes seconds."""
 
 _RELEASES_KEY = pytest.StashKey[dict[str, "KubernetesRelease"]]()
 

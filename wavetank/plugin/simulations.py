@@ -74,9 +74,9 @@ def report_sections(item: pytest.Item) -> list[tuple[str, str]]:
 def _describe_machine_events(machine: ClusterMachine[Any]) -> Iterator[str]:
     run, seconds = machine._wavetank.run, 0
     for action in run.actions:
-        row = run.model.rule_of(action)
+        rule = run.model.rule_of(action)
         if isinstance(action, PassTime):
             seconds += action.seconds
-        elif row is not None and (row.fault or row.name in USER_OPERATIONS.values()):
+        elif rule is not None and (rule.fault or rule.name in USER_OPERATIONS.values()):
             yield f"{seconds:>6} s  {action.sentence()}"
     yield f"{seconds:>6} s  the test fails, after {len(run.actions)} steps"

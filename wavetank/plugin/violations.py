@@ -56,9 +56,11 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
         return "\n".join(format_run(violation))
     folder = trace_folder_of(item.config)
     save_counterexample(item, trace, folder)
-    harm = report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
+    impact_lines = (
+        report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
+    )
     return "\n".join(
-        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *harm]
+        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *impact_lines]
     )
 
 

@@ -38,14 +38,14 @@ def format_delay_result(result: DelaySearchResult, *, verbose: bool = False) -> 
         yield "user operations, each on a converged cluster:"
         yield from (f"  {each.sentence()}" for each in result.operations)
     yield "deviations from round-robin order, at any step until the cluster has converged:"
-    longer = f", or for {result.delay_seconds} seconds" if result.delay_seconds else ""
-    yield f"  delay one watch, request, work queue or container until all else is idle{longer}"
+    time_limit = f", or for {result.delay_seconds} seconds" if result.delay_seconds else ""
+    yield f"  delay one watch, request, work queue or container until all else is idle{time_limit}"
     if result.faults:
         yield f"  inject a fault: {', '.join(_injected_faults(result))}"
     if filters := [f"{'only' if s.only else 'without'} {s}" for s in question.some]:
         yield f"restricted to: {'; '.join(filters)}"
-    if result.trace is None and result.finished and (never := _unused_faults(result)):
-        yield f"faults never injected: {', '.join(never)}"
+    if result.trace is None and result.finished and (unused := _unused_faults(result)):
+        yield f"faults never injected: {', '.join(unused)}"
     if verbose and result.trace is None:
         yield (
             f"{format_count(result.merged, 'schedule')} merged with another; 64-bit fingerprints: "
@@ -100,8 +100,8 @@ def delay_result_to_json(result: DelaySearchResult) -> dict[str, Any]:
         "world": question.model.name,
         "config": to_json_data(question.config, terse=True),
         "after": [action.sentence() for action in question.after],
-        "only": [str(some) for some in question.some if some.only],
-        "left_out": [str(some) for some in question.some if not some.only],
+        "only": [str(selection) for selection in question.some if selection.only],
+        "left_out": [str(selection) for selection in question.some if not selection.only],
         "delays": result.delays,
         "delay_seconds": result.delay_seconds,
         "verdict": result.verdict,

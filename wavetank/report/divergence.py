@@ -67,17 +67,24 @@ def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
             why = why_not_enabled(correct.model, correct.state, step.action)
             if why is not None:
                 return Divergence(number, (step.text,), (f"this step is not possible: {why}",))
-            done = correct.model.transitions(correct.state, step.action)
+            transitions = correct.model.transitions(correct.state, step.action)
+            # The buggy run stopped at the violation, so compare no further transitions.
             is_cut_short = step.violated and step.small and step.phase == "trace"
-            correct.add(step.action, list(islice(done, len(step.small) if is_cut_short else None)))
+            correct.add(
+                step.action, list(islice(transitions, len(step.small) if is_cut_short else None))
+            )
         if (found := _visible_difference(number, buggy, step, correct)) is not None:
             return found
-    for number, (one, two) in enumerate(zip(buggy.steps, correct.steps, strict=False)):
-        for path, was, wanted in find_differences("state", one.state, two.state, _pair_state_parts):
+    for number, (buggy_step, correct_step) in enumerate(
+        zip(buggy.steps, correct.steps, strict=False)
+    ):
+        for path, actual, expected in find_differences(
+            "state", buggy_step.state, correct_step.state, _pair_state_parts
+        ):
             return Divergence(
                 number,
-                (f"{path}: {_format_short_value(was)}",),
-                (f"{path}: {_format_short_value(wanted)}",),
+                (f"{path}: {_format_short_value(actual)}",),
+                (f"{path}: {_format_short_value(expected)}",),
             )
     return None
 
@@ -85,26 +92,34 @@ def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
 def _visible_difference(
     number: int, buggy: Timeline, step: Step, correct: Timeline
 ) -> Divergence | None:
-    other = correct.steps[-1]
-    for one, two in zip_longest(step.small, other.small):
-        mine = {describe_event(buggy, e): e for e in one.events} if one else {}
-        theirs = [describe_event(correct, e) for e in two.events] if two else []
-        extra = {text: event for text, event in mine.items() if text not in theirs}
-        missing = tuple(text for text in theirs if text not in mine)
+    """Return the first difference in a step's events, or else in its displayed state."""
+    correct_step = correct.steps[-1]
+    for buggy_part, correct_part in zip_longest(step.small, correct_step.small):
+        buggy_events = (
+            {describe_event(buggy, e): e for e in buggy_part.events} if buggy_part else {}
+        )
+        correct_texts = (
+            [describe_event(correct, e) for e in correct_part.events] if correct_part else []
+        )
+        extra = {text: event for text, event in buggy_events.items() if text not in correct_texts}
+        missing = tuple(text for text in correct_texts if text not in buggy_events)
         if extra or missing:
             return Divergence(number, tuple(extra)[::-1], missing[::-1], tuple(extra.values()))
+    # Changes that affect only minor facts come last.
     changes = sorted(
-        diff_cards(other.cards, step.cards),
+        diff_cards(correct_step.cards, step.cards),
         key=lambda c: all(f is None or f.minor for f in (c.was, c.now)),
     )
     if not changes:
         return None
-    mine_, theirs_ = (
+    buggy_facts, correct_facts = (
         tuple(f"{c.lane.title} {c.label}: {'none' if f is None else f.words}" for c, f in side)
         for side in ([(c, c.now) for c in changes], [(c, c.was) for c in changes])
     )
     lanes = {change.lane.identity for change in changes}
-    return Divergence(number, mine_, theirs_, tuple(n for n in step.changes if n.lane in lanes))
+    return Divergence(
+        number, buggy_facts, correct_facts, tuple(n for n in step.changes if n.lane in lanes)
+    )
 
 
 def _pair_state_parts(path: str, one: Any, two: Any) -> list[Difference] | None:

@@ -82,15 +82,17 @@ class EventRanker:
         is_safety = (
             last.violated and last.small and last.phase == "trace" and not timeline.is_own_check
         )
-        self._final = last.small[-1].events if is_safety else ()
-        owners = self._owners() if evidence else {}
+        self._violation_events = last.small[-1].events if is_safety else ()
+        owners = self._collect_owners() if evidence else {}
         self.objects = {name for name in owners if self._names(name)}
         if self.is_users_check and read:
-            self.objects = self._narrowed(set(read))
+            self.objects = self._narrow_objects_read(set(read))
             self.relevance = EvidenceMatcher((*evidence, *self.objects))
             self._is_named.clear()
         if not self.objects:
-            self.objects = {n for e in self._final if not _is_staleness_event(e) for n in e.about}
+            self.objects = {
+                n for e in self._violation_events if not _is_staleness_event(e) for n in e.about
+            }
         self.related = _with_owners_and_dependents(self.objects, owners)
 
     @classmethod
@@ -101,16 +103,16 @@ class EventRanker:
         evidence = current_evidence(trace, timeline)
         return cls(timeline, evidence, find_divergence(trace, timeline), trace.objects_read)
 
-    def _planes(self, first: int, last: int) -> tuple[Any, Any]:
+    def _control_planes_at(self, first: int, last: int) -> tuple[Any, Any]:
         cluster, steps = self.timeline.scene.cluster, self.timeline.steps
         assert cluster is not None
         return cluster(steps[first].state), cluster(steps[last].state)
 
-    def _narrowed(self, read: set[str]) -> set[str]:
+    def _narrow_objects_read(self, read: set[str]) -> set[str]:
         """Of many objects read, keep those in the evidence, or else those that have changed."""
         if len(read) <= _MAX_READ_OBJECTS:
             return read
-        first, last = self._planes(0, -1)
+        first, last = self._control_planes_at(0, -1)
         changes = last.store.keys.changes_from(first.store.keys)
         changed = {object_name((new or old).value) for _, old, new in changes}
         changed |= {
@@ -122,14 +124,14 @@ class EventRanker:
         """Return what a step did to the related objects and the nodes, for a user's invariant."""
         if not self.is_users_check or not number:
             return []
-        planes = self._planes(number - 1, number)
+        planes = self._control_planes_at(number - 1, number)
         return list(describe_object_changes(*planes, self.objects, self.related))
 
     def states_read(self, number: int) -> list[tuple[str, str]]:
         """Return the name and state after a step of each emphasised object that was read."""
         if not (self.is_users_check and self.read):
             return []
-        plane = self._planes(number, number)[0]
+        plane = self._control_planes_at(number, number)[0]
         found = {object_name(kv.value): kv.value for kv in plane.store.keys.values()}
         return [
             (brief_name(found[name]), describe_object(plane, found[name]) or "exists")
@@ -137,17 +139,19 @@ class EventRanker:
             if name in self.objects and name in found
         ]
 
-    def _owners(self) -> dict[str, set[str]]:
+    def _collect_owners(self) -> dict[str, set[str]]:
         """Return the owners of every object that ever existed."""
         owners: dict[str, set[str]] = {}
         cluster = self.timeline.scene.cluster
         if cluster is None:
             return owners
-        seen: Any = None
+        previous_keys: Any = None
         for step in self.timeline.steps:
             keys = cluster(step.state).store.keys
             stored = (
-                keys.values() if seen is None else (each[2] for each in keys.changes_from(seen))
+                keys.values()
+                if previous_keys is None
+                else (each[2] for each in keys.changes_from(previous_keys))
             )
             for obj in (kv.value for kv in stored if kv is not None):
                 meta = obj.metadata
@@ -155,7 +159,7 @@ class EventRanker:
                 owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
                     f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
                 )
-            seen = keys
+            previous_keys = keys
         return owners
 
     def _names(self, name: str) -> bool:
@@ -188,13 +192,18 @@ class EventRanker:
             if not is_node or _is_staleness_event(event):
                 return 0
             is_unrelated = False
-        is_final = step.violated and any(event is each for each in self._final)
+        is_final = step.violated and any(event is each for each in self._violation_events)
         if _is_staleness_event(event) and self._is_routine_lag(step, event, is_final=is_final):
             return 0
         if is_final:
             return 0 if is_unrelated and _is_staleness_event(event) else _ESSENTIAL_SCORE + 1
-        first = self.divergence
-        if first and first.step == number and any(event is each for each in first.events[-2:]):
+        divergence = self.divergence
+        # Emphasise the last two events that occur only with the bug.
+        if (
+            divergence
+            and divergence.step == number
+            and any(event is each for each in divergence.events[-2:])
+        ):
             is_sent_later = step.is_compound and getattr(event, "fate", None) is Fate.FLYING
             return 0 if is_sent_later else _ESSENTIAL_SCORE
         is_heartbeat = (
@@ -229,22 +238,23 @@ class EventRanker:
         """
         earlier = takewhile(lambda each: each is not event, step.events())
         written = {name for each in earlier if each.flows and each.detail for name in each.about}
-        matters = [name for name in event.about if name in self.related or not self.related]
-        if is_final and any(n in self.objects and not n.startswith("Node ") for n in matters):
+        relevant = [name for name in event.about if name in self.related or not self.related]
+        if is_final and any(n in self.objects and not n.startswith("Node ") for n in relevant):
             return False
-        return written.issuperset(matters)
+        return written.issuperset(relevant)
 
     def summary(self, number: int) -> list[ScoredEvent]:
         """Return the most important events of a step, in order, with similar ones merged."""
         step = self.timeline.steps[number]
         scored = (ScoredEvent(event, self._score(step, number, event)) for event in step.events())
         merged = list(_merge_watch_events([each for each in scored if each.score]))
-        ranked = sorted(range(len(merged)), key=lambda at: (-merged[at].score, -at))
+        ranked = sorted(range(len(merged)), key=lambda index: (-merged[index].score, -index))
         essential = sum(each.is_essential for each in merged)
+        # Essential events raise the limit, and leave space for two others as context.
         chosen = ranked[: max(MAX_EVENTS_PER_STEP, min(essential, 2 * MAX_EVENTS_PER_STEP) + 2)]
         if self._has_evidence and ranked and merged[ranked[0]].score >= _MIN_SHOWN_SCORE:
-            chosen = [at for at in chosen if merged[at].score > 1 or not step.is_compound]
-        return [merged[at] for at in sorted(chosen)]
+            chosen = [index for index in chosen if merged[index].score > 1 or not step.is_compound]
+        return [merged[index] for index in sorted(chosen)]
 
     def is_key(self, number: int, summary: Sequence[ScoredEvent]) -> bool:
         """Return whether the evidence depends on a step, as far as names and owners show."""
@@ -259,15 +269,17 @@ class EventRanker:
             return step.phase != "calm" or any(each.score >= _MIN_SHOWN_SCORE for each in summary)
         if self.timeline.scene.cluster is None:
             return bool(summary) and (
+                # Of the recovery phase, only the last steps count.
                 step.phase != "calm" or number + 20 > len(self.timeline.steps)
             )
         if summary and len(self.timeline.steps) <= (
             _VERY_SHORT_TRACE_STEPS if step.is_compound else _SHORT_TRACE_STEPS
         ):
             return True
-        least = _MIN_SHOWN_SCORE if step.phase == "trace" else _MIN_SHOWN_SCORE + 1
+        min_score = _MIN_SHOWN_SCORE if step.phase == "trace" else _MIN_SHOWN_SCORE + 1
         return any(
-            each.score >= least or getattr(each.event, "source", "") == "users" for each in summary
+            each.score >= min_score or getattr(each.event, "source", "") == "users"
+            for each in summary
         )
 
 
@@ -284,6 +296,10 @@ def _is_staleness_event(event: Event) -> bool:
 
 
 def _base_score(event: Event) -> int:
+    """Return an event's importance before its relevance to the evidence is added.
+
+    Warnings and undelivered messages rank highest, and delivered watch events lowest.
+    """
     if isinstance(event, Note):
         return (4 if event.detail else 8) if event.warning else 3 if event.flows else 2
     if event.fate is not Fate.DELIVERED:
@@ -324,9 +340,11 @@ def _merge_watch_events(highlights: Sequence[ScoredEvent]) -> Iterator[ScoredEve
                 if len(texts) > _MAX_MERGED_EVENTS
                 else []
             )
-            about = tuple(dict.fromkeys(name for h in run for name in h.event.about))
+            object_names = tuple(dict.fromkeys(name for h in run for name in h.event.about))
             event = evolve(
-                run[0].event, message=", ".join(texts[:_MAX_MERGED_EVENTS] + more), about=about
+                run[0].event,
+                message=", ".join(texts[:_MAX_MERGED_EVENTS] + more),
+                about=object_names,
             )
             yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
             run = []

@@ -28,16 +28,18 @@ def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
     steps, cluster = timeline.steps, timeline.scene.cluster
     assert cluster is not None
     clocks = [cluster(step.state).clock for step in steps]
-    numbers = [n for n in range(1, len(steps)) if steps[n].phase == "trace"]
-    width, folded = len(str(len(numbers))), 0
+    step_numbers = [n for n in range(1, len(steps)) if steps[n].phase == "trace"]
+    width, folded = len(str(len(step_numbers))), 0
     indent = " " * (width + 4)
-    details = {n: _step_detail_lines(focus, n) for n in numbers}
+    details = {n: _step_detail_lines(focus, n) for n in step_numbers}
 
     def elapsed(first: int, last: int) -> str:
         seconds, total = clocks[last] - clocks[first - 1], clocks[last] - clocks[0]
         return f"{seconds} s pass, {total} s in all" if seconds else ""
 
-    for is_shown, run in groupby(numbers, lambda n: details[n] is not None or bool(steps[n].calls)):
+    for is_shown, run in groupby(
+        step_numbers, lambda n: details[n] is not None or bool(steps[n].calls)
+    ):
         group = list(run)
         if not is_shown:
             folded += len(group)
@@ -58,7 +60,7 @@ def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
         yield f"  then recovery without faults: {describe_recovery_phase(timeline.recovery)}", False
     yield from ((f"  {call}", False) for call in timeline.final_calls)
     if folded:
-        count = f"{folded} of {len(numbers)} steps folded"
+        count = f"{folded} of {len(step_numbers)} steps folded"
         yield f"  ({count}; wavetank replay --verbose prints all)", False
     states = [f"{name}: {text}" for name, text in focus.states_read(len(steps) - 1)]
     if states and not timeline.ends_in_teardown:  # which sees a later state
@@ -85,8 +87,10 @@ def _is_routine_with_real_components(focus: EventRanker, number: int) -> bool:
     cluster, step = focus.timeline.scene.cluster, focus.timeline.steps[number]
     assert cluster is not None
     before, after = cluster(focus.timeline.steps[number - 1].state), cluster(step.state)
-    is_passed_on = isinstance(step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp)
-    if not (after.config.real_components and is_passed_on and after.store is before.store):
+    is_api_traffic = isinstance(
+        step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp
+    )
+    if not (after.config.real_components and is_api_traffic and after.store is before.store):
         return False
     rejected = (e for e in step.events() if getattr(e, "fate", None) is Fate.REJECTED)
     return not any(rejected) or step.text.endswith("/status")  # a conflict that is retried at once

@@ -59,10 +59,11 @@ def render_linearization(order: Sequence[Operation]) -> str:
 
 def _render_lanes(
     operations: Sequence[Operation],
-    marked: Mapping[Operation, str],
+    css_classes: Mapping[Operation, str],
     numbers: Mapping[Operation, str],
 ) -> str:
     times = sorted({t for each in operations for t in (each.called, each.returned) if t})
+    # Grid column 1 holds the process names.
     column = {time: number for number, time in enumerate(times, 2)}
     clients = sorted({each.client for each in operations}, key=lambda name: (len(name), name))
     cells = [
@@ -71,11 +72,14 @@ def _render_lanes(
     ]
     for each in operations:
         end = column[each.returned or times[-1]] + 1
-        place = f"grid-row:{clients.index(each.client) + 1};grid-column:{column[each.called]}/{end}"
-        kind = marked.get(each, "" if each.returned else "unanswered")
-        words = escape(numbers.get(each, "") + describe_operation(each).partition(": ")[2])
+        grid_position = (
+            f"grid-row:{clients.index(each.client) + 1};grid-column:{column[each.called]}/{end}"
+        )
+        css_class = css_classes.get(each, "" if each.returned else "unanswered")
+        label = escape(numbers.get(each, "") + describe_operation(each).partition(": ")[2])
         cells.append(
-            f'<span class="{kind}" style="{place}" title="line {each.called}">{words}</span>'
+            f'<span class="{css_class}" style="{grid_position}" '
+            f'title="line {each.called}">{label}</span>'
         )
     return f'<div class="lanes">{"".join(cells)}</div>'
 

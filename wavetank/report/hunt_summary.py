@@ -1,4 +1,4 @@
-"""The summary lines of a hunt, for the terminal and for pytest."""
+"""The summary lines of a hunt (a search for violations), for the terminal and for pytest."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ def format_unreached_targets(result: HuntResult, *, names: bool = True) -> list[
 def injected_fault_counts(result: HuntResult) -> dict[str, int]:
     """Return how often each fault was injected, the most frequent first."""
     counts: Counter[str] = Counter()
-    for row in model_named(result.model).rules:
-        if row.fault and row.name in result.kinds:
-            counts[fault_label(row.fault)] += result.kinds[row.name]
+    for rule in model_named(result.model).rules:
+        if rule.fault and rule.name in result.kinds:
+            counts[fault_label(rule.fault)] += result.kinds[rule.name]
     return dict(counts.most_common())
 
 
@@ -47,12 +47,13 @@ def format_hunt_coverage(result: HuntResult) -> list[str]:
     """Report the seeds, or the timelines and faults, that a hunt played, and missed own targets."""
     lines = []
     if (covered := result.scenarios) is not None:
-        first, second = (
+        seeds, extended_seeds = (
             f"{n:,} of {m:,}" for n, m in zip(covered.played, covered.seeds, strict=True)
         )
         skipped = f"; the options exclude {covered.skipped:,} seeds" if covered.skipped else ""
         lines.append(
-            f"scenarios: {first} seeds, {second} extended seeds, {covered.new:,} new{skipped}"
+            f"scenarios: {seeds} seeds, {extended_seeds} "
+            f"extended seeds, {covered.new:,} new{skipped}"
         )
     if result.timelines is not None:
         more = "" if result.timelines.is_complete else "; a longer search tries more"
@@ -80,12 +81,15 @@ def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
             for stage in SearchStage
         }
     scenarios = None
-    if (seen := result.scenarios) is not None:
+    if (scenario_coverage := result.scenarios) is not None:
         scenarios = {
-            "seeds": {"played": seen.played[0], "total": seen.seeds[0]},
-            "extended_seeds": {"played": seen.played[1], "total": seen.seeds[1]},
-            "excluded_seeds": seen.skipped,
-            "new": seen.new,
+            "seeds": {"played": scenario_coverage.played[0], "total": scenario_coverage.seeds[0]},
+            "extended_seeds": {
+                "played": scenario_coverage.played[1],
+                "total": scenario_coverage.seeds[1],
+            },
+            "excluded_seeds": scenario_coverage.skipped,
+            "new": scenario_coverage.new,
         }
     return {
         "scenarios": scenarios,
@@ -107,10 +111,10 @@ def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
 def format_unused_actions(result: HuntResult) -> list[str]:
     """Report the user-defined action types that no run took; they may never be enabled."""
     added = custom_rules(result.model).items()
-    undone = [f"{name} ({place})" for name, place in added if not result.kinds.get(name)]
-    if not undone:
+    unused = [f"{name} ({location})" for name, location in added if not result.kinds.get(name)]
+    if not unused:
         return []
-    return [f"custom actions that were never enabled when chosen: {', '.join(undone)}"]
+    return [f"custom actions that were never enabled when chosen: {', '.join(unused)}"]
 
 
 def format_incomplete_shrinks(result: HuntResult) -> list[str]:
@@ -151,7 +155,7 @@ def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
     subject = [f"model {result.model}", *result.manifests]
     if result.defect or result.traces:
         subject.append(describe_defect(result.defect) if result.defect else "no injected bug")
-    figures = [
+    statistics = [
         format_count(result.episodes, "run"),
         format_count(result.steps, "step"),
         f"{result.seconds:.1f} s",
@@ -159,4 +163,4 @@ def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
         *([f"{len(saved)} saved"] if result.traces else []),
         *(["interrupted"] if result.interrupted and code != 130 else []),
     ]
-    return f"{VERDICT_BY_EXIT_CODE[code]}: {found} ({', '.join(subject)}; {', '.join(figures)})"
+    return f"{VERDICT_BY_EXIT_CODE[code]}: {found} ({', '.join(subject)}; {', '.join(statistics)})"

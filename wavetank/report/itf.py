@@ -86,6 +86,7 @@ def _encode_model_state(
         else:
             objects[name] = to_itf(manifest)
     caches = {
+        # Map each stale object's name to how it differs from etcd.
         owner: {row[0]: row[-1] for row in cache["stale"]}
         for owner, cache in cache_status(plane).items()
     }

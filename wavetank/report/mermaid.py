@@ -26,11 +26,12 @@ def render_mermaid(trace: Trace) -> str:
     chosen = _choose_steps(focus)
     used = {lane for events in chosen.values() for event in events for lane in event_lanes(event)}
     for lane in sorted(used):
+        # Called for its side effect, so that timeline.lanes has the lane.
         timeline.lane(lane)
     lanes = [lane for lane in timeline.lanes.values() if lane.identity in used]
     lanes = sorted(lanes or list(timeline.lanes.values())[:1], key=lambda lane: lane.column)
     ids = {lane.identity: f"p{number}" for number, lane in enumerate(lanes)}
-    everyone = "p0" if len(ids) < 2 else f"p0,p{len(ids) - 1}"
+    all_lanes = "p0" if len(ids) < 2 else f"p0,p{len(ids) - 1}"
     lines = [f"participant {ids[each]} as {_escape(timeline.heading(each))}" for each in ids]
     previous = 0
     for number, events in chosen.items():
@@ -41,10 +42,10 @@ def render_mermaid(trace: Trace) -> str:
                 if number == previous + 2
                 else f"steps {previous + 1} to {number - 1}"
             )
-            lines.append(f"Note over {everyone}: ({steps} omitted)")
+            lines.append(f"Note over {all_lanes}: ({steps} omitted)")
         fault = f" [fault: {', '.join(step.faults)}]" if step.faults else ""
-        body = [f"Note over {everyone}: {_wrap_label(f'{number}. {step.text}{fault}')}"]
-        body += [line for event in events for line in _event_lines(event, ids, everyone)]
+        body = [f"Note over {all_lanes}: {_wrap_label(f'{number}. {step.text}{fault}')}"]
+        body += [line for event in events for line in _event_lines(event, ids, all_lanes)]
         lines += ["rect rgba(255, 0, 0, 0.12)", *body, "end"] if step.violated else body
         previous = number
     verdict = (
@@ -55,30 +56,31 @@ def render_mermaid(trace: Trace) -> str:
     if trace.verdict != "held" and not timeline.findings:
         verdict = f"the saved violation of {trace.invariant} does not reproduce"
     outcome = (verdict, *current_evidence(trace, timeline)[:3])
-    lines.append(f"Note over {everyone}: {'<br/>'.join(map(_wrap_label, outcome))}")
+    lines.append(f"Note over {all_lanes}: {'<br/>'.join(map(_wrap_label, outcome))}")
     return "\n".join(("sequenceDiagram", *(f"    {line}" for line in (MERMAID_TAG, *lines)), ""))
 
 
 def _choose_steps(focus: EventRanker) -> dict[int, list[Event]]:
     """Return the events to draw, by step."""
     chosen: dict[int, list[Event]] = {}
-    room = MAX_LINES
+    lines_left = MAX_LINES
     for number in range(len(focus.timeline.steps) - 1, 0, -1):
         summary = focus.summary(number)
         is_key = focus.is_key(number, summary)
         if is_key or focus.timeline.steps[number].phase == "trace":
             events = [each.event for each in summary] if is_key else []
-            room -= 1 + sum(1 + bool(getattr(event, "reply", "")) for event in events)
-            if room < 0:
+            # One line for the step, one for each event, and one for each reply.
+            lines_left -= 1 + sum(1 + bool(getattr(event, "reply", "")) for event in events)
+            if lines_left < 0:
                 break
             chosen[number] = events
     return dict(reversed(chosen.items()))
 
 
-def _event_lines(event: Event, ids: dict[str, str], everyone: str) -> Iterator[str]:
+def _event_lines(event: Event, ids: dict[str, str], all_lanes: str) -> Iterator[str]:
     detail = "".join(f"<br/>{_wrap_label(line)}" for line in event.detail.splitlines())
     if not isinstance(event, Arrow):
-        yield f"Note over {ids.get(event.lane, everyone)}: {_wrap_label(event.message)}{detail}"
+        yield f"Note over {ids.get(event.lane, all_lanes)}: {_wrap_label(event.message)}{detail}"
         return
     source, target = ids[event.source], ids[event.target]
     line = "--" if event.traffic in (MessageKind.RESPONSE, MessageKind.WATCH) else "-"

@@ -39,7 +39,7 @@ class MessageTracker:
         self._in_flight = in_flight
         self._links: dict[Link, list[TrackedMessage]] = {}
         self._all: list[TrackedMessage] = []
-        self._depart(0, state)
+        self._sync_in_flight(0, state)
 
     def __iter__(self) -> Iterator[TrackedMessage]:
         """Iterate over the messages in the order in which they were sent."""
@@ -55,8 +55,8 @@ class MessageTracker:
         Returns the messages that ended: ``moved``, unless it was duplicated, then any lost ones.
         """
         arrives = moved is not None and moved.fate is not Fate.DOUBLED
-        arrived = [self._arrive(step, moved)] if moved is not None and arrives else []
-        return arrived + self._depart(step, state)
+        arrived = [self._record_arrival(step, moved)] if moved is not None and arrives else []
+        return arrived + self._sync_in_flight(step, state)
 
     def copy(self) -> MessageTracker:
         """Return an independent tracker that knows only the messages still in flight."""
@@ -67,26 +67,30 @@ class MessageTracker:
         other._all = [each for queue in other._links.values() for each in queue]
         return other
 
-    def _arrive(self, step: int, moved: Arrow) -> TrackedMessage:
+    def _record_arrival(self, step: int, moved: Arrow) -> TrackedMessage:
         queue = self._links.get((moved.source, moved.target), [])
-        for flight in queue:
-            if flight.arrow.message == moved.message:
-                queue.remove(flight)
-                flight.ended, flight.fate = step, moved.fate
-                return flight
+        for tracked in queue:
+            if tracked.arrow.message == moved.message:
+                queue.remove(tracked)
+                tracked.ended, tracked.fate = step, moved.fate
+                return tracked
         self._all.append(TrackedMessage(moved, step, step, moved.fate))
         return self._all[-1]
 
-    def _depart(self, step: int, state: Any) -> list[TrackedMessage]:
+    def _sync_in_flight(self, step: int, state: Any) -> list[TrackedMessage]:
+        """Start tracking the new messages in ``state``, and return those that were lost.
+
+        If a link's queue no longer starts with its tracked messages, all of them count as lost.
+        """
         lost: list[TrackedMessage] = []
-        now: dict[Link, list[Arrow]] = {}
+        arrows_by_link: dict[Link, list[Arrow]] = {}
         for arrow in self._in_flight(state):
-            now.setdefault((arrow.source, arrow.target), []).append(arrow)
-        for link in sorted({*now, *self._links}):
-            known, arrows = self._links.get(link, []), now.get(link, [])
-            if [flight.arrow for flight in known] != arrows[: len(known)]:
-                for flight in known:
-                    flight.ended, flight.fate = step, Fate.LOST
+            arrows_by_link.setdefault((arrow.source, arrow.target), []).append(arrow)
+        for link in sorted({*arrows_by_link, *self._links}):
+            known, arrows = self._links.get(link, []), arrows_by_link.get(link, [])
+            if [tracked.arrow for tracked in known] != arrows[: len(known)]:
+                for tracked in known:
+                    tracked.ended, tracked.fate = step, Fate.LOST
                 lost += known
                 known = []
             fresh = [TrackedMessage(arrow, step) for arrow in arrows[len(known) :]]

@@ -51,9 +51,9 @@ def resolve_output(output: Path, trace: Path, suffix: str = ".html") -> Path:
     return resolved
 
 
-def _is_replaceable(place: Path) -> bool:
+def _is_replaceable(path: Path) -> bool:
     """Return whether a regular file is empty, or a page or export of wavetank."""
-    with place.open(encoding="utf-8", errors="replace") as file:
+    with path.open(encoding="utf-8", errors="replace") as file:
         text = file.read(TAG_SEARCH_CHARS)
     return not text or any(tag in text for tag in (GENERATOR_TAG, MERMAID_TAG, ITF_TAG))
 

@@ -49,7 +49,7 @@ def build_page_data(trace: Trace) -> dict[str, Any]:
 
 def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
     """Return the headline of a page: the violation, the injected bug and the configuration."""
-    timeline, defect, first = focus.timeline, defect_of(trace), focus.divergence
+    timeline, defect, divergence = focus.timeline, defect_of(trace), focus.divergence
     known = {inv.name: inv for inv in invariants_for(timeline.model, None)}
     if trace.invariant in refinement_names(timeline.model):
         known[trace.invariant] = refinement_invariant(trace.invariant)
@@ -74,7 +74,7 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
             "title": title_with_confirmation(defect),
             "source": defect.source,
         },
-        "divergence": None if first is None else [first.step, *first.sides()],
+        "divergence": None if divergence is None else [divergence.step, *divergence.sides()],
         "configuration": summarize_config(
             trace.config, focus.related if focus.is_users_check else ()
         ),
@@ -98,19 +98,19 @@ def describe_length(timeline: Timeline) -> str:
 
 
 def _provenance_rows(trace: Trace) -> list[list[str]]:
-    about = [["model", trace.model]]
+    rows = [["model", trace.model]]
     if trace.manifests:
-        about.append(["manifests", ", ".join(trace.manifests)])
+        rows.append(["manifests", ", ".join(trace.manifests)])
     if trace.driver:
-        about.append(["found by", describe_driver(trace.driver)])
+        rows.append(["found by", describe_driver(trace.driver)])
     if trace.machine:
-        about.append(["machine", f"{trace.machine.name} in {trace.machine.file}"])
+        rows.append(["machine", f"{trace.machine.name} in {trace.machine.file}"])
     if trace.seed is not None:
-        about.append(["seed", str(trace.seed)])
-    about.extend(
+        rows.append(["seed", str(trace.seed)])
+    rows.extend(
         [name.replace("_", " "), version] for name, version in sorted(trace.made_by.items())
     )
-    return about
+    return rows
 
 
 REBASED_DRIVER_PREFIX = "rebase of "
@@ -188,14 +188,14 @@ def _find_drift(trace: Trace, states: Sequence[Any]) -> int | None:
     detector = DriftDetector(trace)
     if not detector.differs(len(states) - 1, states[-1]):
         return None
-    same, differs = -1, len(states) - 1
-    while differs - same > 1:
-        middle = (same + differs) // 2
+    last_same, first_different = -1, len(states) - 1
+    while first_different - last_same > 1:
+        middle = (last_same + first_different) // 2
         if not detector.differs(middle, states[middle]):
-            same = middle
+            last_same = middle
         else:
-            differs = middle
-    return differs
+            first_different = middle
+    return first_different
 
 
 class _CardLineTable:
@@ -232,35 +232,36 @@ class StepEncoder:
     def encode_from(self, first: int) -> dict[str, Any]:
         """Return the steps from ``first`` on, the lanes, and the table rows that are new."""
         facts, events = len(self._facts.rows), len(self._event_rows)
-        steps = [self._step(number) for number in range(first, len(self._timeline.steps))]
+        steps = [self._encode_step(number) for number in range(first, len(self._timeline.steps))]
         return {
             "first": first,
             "steps": steps,
             "facts": self._facts.rows[facts:],
             "events": self._event_rows[events:],
-            "lanes": self._lanes(),
+            "lanes": self._encode_lanes(),
         }
 
-    def _lanes(self) -> list[dict[str, Any]]:
+    def _encode_lanes(self) -> list[dict[str, Any]]:
         timeline, named = self._timeline, self._focus.lanes
         lanes = list(timeline.lanes.values())
+        # Lanes are ranked by recent activity, so only the last steps count.
         actions = (step.action for step in timeline.steps[-50:] if step.action is not None)
         acted = [lane for action in actions for lane in timeline.scene.actors(action)]
-        rank = {at: n for n, at in enumerate(order_lanes(lanes, named, acted))}
+        rank = {index: n for n, index in enumerate(order_lanes(lanes, named, acted))}
         return [
             {
                 "id": lane.identity,
                 "title": lane.heading or lane.title,
                 "named": lane.identity in named,
-                "rank": rank[at],
+                "rank": rank[index],
             }
-            for at, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
+            for index, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
         ]
 
-    def _step(self, number: int) -> dict[str, Any]:
+    def _encode_step(self, number: int) -> dict[str, Any]:
         step = self._timeline.steps[number]
         before = self._timeline.steps[number - 1] if number else None
-        indexes = {id(event): self._event(event) for event in step.events()}
+        indexes = {id(event): self._event_index(event) for event in step.events()}
         summary = self._focus.summary(number)
         return {
             "say": step.text,
@@ -273,21 +274,21 @@ class StepEncoder:
             "key": self._focus.is_key(number, summary),
             "summary": [
                 [
-                    indexes[id(h.event)] if id(h.event) in indexes else self._event(h.event),
+                    indexes[id(h.event)] if id(h.event) in indexes else self._event_index(h.event),
                     int(h.is_essential),
                 ]
                 for h in summary
             ],
-            **self._left_out(step, summary),
-            **self._users_view(number),
+            **self._encode_omitted_writes(step, summary),
+            **self._encode_object_changes(number),
             "count": len(step.small) if step.is_compound else 0,
             "small": list(_encode_small_steps(step, indexes)),
             "changes": [indexes[id(note)] for note in step.changes],
             "now": self._changed_cards(() if before is None else before.cards, step.cards),
-            **self._cluster(before, step),
+            **self._encode_cluster_changes(before, step),
         }
 
-    def _left_out(self, step: Step, summary: Sequence[ScoredEvent]) -> dict[str, Any]:
+    def _encode_omitted_writes(self, step: Step, summary: Sequence[ScoredEvent]) -> dict[str, Any]:
         """Return the objects whose writes the step's summary leaves out, if there are any."""
         shown = {id(each.event) for each in summary}
         names = dict.fromkeys(
@@ -299,7 +300,7 @@ class StepEncoder:
         )
         return {"leftOut": list(names)} if names else {}
 
-    def _users_view(self, number: int) -> dict[str, Any]:
+    def _encode_object_changes(self, number: int) -> dict[str, Any]:
         """Return what a step did to the related objects, and the states read that it changed."""
         if not self._focus.is_users_check:
             return {}
@@ -308,7 +309,7 @@ class StepEncoder:
         read = {name: now.get(name) for name in now | was if now.get(name) != was.get(name)}
         return {"effects": self._focus.object_changes(number), "read": read}
 
-    def _event(self, event: Event) -> int:
+    def _event_index(self, event: Event) -> int:
         """Return the event's index, adding it if it is new."""
         flows = self._flow_numbers(event)
         number = self._events.get((event, flows))
@@ -361,7 +362,7 @@ class StepEncoder:
                 changed[card.lane.identity] = [card.standing.value, facts]
         return changed | dict.fromkeys(old)
 
-    def _cluster(self, before: Step | None, step: Step) -> dict[str, Any]:
+    def _encode_cluster_changes(self, before: Step | None, step: Step) -> dict[str, Any]:
         """Return the objects, nodes and caches that a step changed."""
         cluster = self._timeline.scene.cluster
         if cluster is None:
@@ -381,6 +382,7 @@ class StepEncoder:
             and plane.user_operations_left < old.user_operations_left
         ):
             data["operation"] = _operation_label(self._timeline.model.name_of(step.action))
+        # Recompute a view only if one of the fields that it depends on was replaced.
         for name, view, inputs in (
             ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),
             ("caches", cache_status, ("store", "servers", "informers", "connections")),
@@ -388,8 +390,8 @@ class StepEncoder:
             if old is None or any(
                 getattr(old, each) is not getattr(plane, each) for each in inputs
             ):
-                known, was = self._views.get(name, (None, {}))
-                if old is not known:
+                cached_plane, was = self._views.get(name, (None, {}))
+                if old is not cached_plane:
                     was = {} if old is None else view(old)
                 now = view(plane)
                 data[name] = {

@@ -47,10 +47,10 @@ class EvidenceMatcher:
         """
         if len(fact.listed) <= MAX_LISTED:
             return fact.text
-        first = sorted(fact.listed, key=lambda name: not self._names_object(name))[
+        sample = sorted(fact.listed, key=lambda name: not self._names_object(name))[
             :LISTED_SAMPLE_SIZE
         ]
-        return f"{len(fact.listed):,}, among them {', '.join(first)}"
+        return f"{len(fact.listed):,}, among them {', '.join(sample)}"
 
     def of_lane(self, lane: Lane) -> bool:
         """Return whether the evidence names the lane."""
@@ -67,10 +67,10 @@ def order_lanes(lanes: Sequence[Lane], named: Iterable[str], acted: Sequence[str
     if len(lanes) <= MAX_LANES_UNFILTERED:
         return own_order
     named = set(named)
-    last = {identity: number for number, identity in enumerate(acted)}
+    last_acted = {identity: number for number, identity in enumerate(acted)}
 
     def rank(position: int) -> tuple[bool, int, int]:
         identity = lanes[position].identity
-        return identity not in named, -last.get(identity, -1), position
+        return identity not in named, -last_acted.get(identity, -1), position
 
     return sorted(own_order, key=rank)

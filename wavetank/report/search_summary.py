@@ -45,11 +45,11 @@ def format_search_result(
 
     With ``verbose``, they also describe the state-space reductions and how they were verified.
     """
-    question, searched, method = explored.question, explored.searched, explored.method
-    yield from _format_bounds(question)
-    if explored.trace is None and (never := _unused_actions(explored)):
-        labels = action_labels(question.model)
-        yield f"actions never taken: {', '.join(labels.get(name, name) for name in never)}"
+    problem, searched, method = explored.question, explored.searched, explored.method
+    yield from _format_bounds(problem)
+    if explored.trace is None and (unused := _unused_actions(explored)):
+        labels = action_labels(problem.model)
+        yield f"actions never taken: {', '.join(labels.get(name, name) for name in unused)}"
     yield from (*method.given_up, *searched.remarks)
     if verbose:
         yield from _format_method(explored)
@@ -57,21 +57,21 @@ def format_search_result(
         yield f"resumed from {means.checkpoint} with {format_count(searched.resumed, 'state')}"
     if searched.stopped and means.checkpoint is not None:
         yield f"Run the same command again to resume from {means.checkpoint}."
-    if searched.stopped and explored.trace is None and question.model.name in DELAY_SEARCH_MODELS:
+    if searched.stopped and explored.trace is None and problem.model.name in DELAY_SEARCH_MODELS:
         yield (
             "A cluster has too many interleavings to finish. For a search that runs to "
             "convergence and is complete for its bound, use --delays 1."
         )
-    yield f"{question.model.name}: {format_search_stats(searched, len(question.rules))}"
+    yield f"{problem.model.name}: {format_search_stats(searched, len(problem.rules))}"
     yield _format_conclusion(explored, means)
 
 
 def _format_method(explored: ExplorationResult) -> Iterator[str]:
-    question, checks, method = explored.question, explored.searched.checks, explored.method
+    problem, checks, method = explored.question, explored.searched.checks, explored.method
     yield f"method: {explored.how.replace('world', 'state')}"  # JSON keeps the released text
     if method.symmetry:
-        model = question.model
-        start = model.start(question.config)
+        model = problem.model
+        start = model.start(problem.config)
         yield (
             f"symmetry of {' and '.join(method.symmetry)} ({explored.renamings} permutations): "
             f"verified in this run on {format_count(checks.get('symmetry', 0), 'state')}"
@@ -97,22 +97,22 @@ def format_configuration_bounds(question: SearchProblem) -> str:
     return f"bounds: {settings or 'the default configuration'}"
 
 
-def _format_bounds(question: SearchProblem) -> Iterator[str]:
-    yield format_configuration_bounds(question)
-    if question.at_most:
-        yield "growth limits: " + " ".join(f"{b.name}={b.most}" for b in question.at_most)
-    if question.after:
-        yield f"starting after {format_count(len(question.after), 'step')} of the trace"
-    if only := [str(some) for some in question.some if some.only]:
+def _format_bounds(problem: SearchProblem) -> Iterator[str]:
+    yield format_configuration_bounds(problem)
+    if problem.at_most:
+        yield "growth limits: " + " ".join(f"{b.name}={b.most}" for b in problem.at_most)
+    if problem.after:
+        yield f"starting after {format_count(len(problem.after), 'step')} of the trace"
+    if only := [str(action_filter) for action_filter in problem.some if action_filter.only]:
         yield f"restricted to: {'; '.join(only)}"
-    labels = action_labels(question.model)
-    left_out = [labels.get(name, name) for name in question.without]
-    left_out += [str(some) for some in question.some if not some.only]
-    if not question.of_kind(Kind.EVENTUALLY):
+    labels = action_labels(problem.model)
+    left_out = [labels.get(name, name) for name in problem.without]
+    left_out += [str(action_filter) for action_filter in problem.some if not action_filter.only]
+    if not problem.of_kind(Kind.EVENTUALLY):
         left_out.append("liveness invariants (add --liveness)")
     if left_out:
         yield f"excluded: {'; '.join(left_out)}"
-    if question.of_kind(Kind.EVENTUALLY) and (question.without or question.some):
+    if problem.of_kind(Kind.EVENTUALLY) and (problem.without or problem.some):
         yield "the recovery phase from each state also takes the excluded actions"
 
 
@@ -126,7 +126,7 @@ def _format_settings(config: dict[str, Any], non_default: dict[str, Any]) -> Ite
             yield from (f"{fault_label(fault)}={limit}" for fault, limit in value.items() if limit)
         elif isinstance(value, dict):
             inner = _format_settings(value, non_default.get(name) or {})
-            yield from (f"{name}.{word}" for word in inner)
+            yield from (f"{name}.{setting}" for setting in inner)
         elif type(value) is int:
             yield from [f"{label}={value}"] * bool(value or name in non_default)
         elif name in non_default and isinstance(value, list):
@@ -147,7 +147,7 @@ def _unused_actions(explored: ExplorationResult) -> list[str]:
     return [r.name for r in explored.question.rules if r.name not in explored.searched.taken]
 
 
-def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str:
+def _format_conclusion(explored: ExplorationResult, options: SearchOptions) -> str:
     searched, trace, count = explored.searched, explored.trace, len(explored.question.invariants)
     hold = f"{format_count(count, 'invariant')} {'holds' if count == 1 else 'hold'}"
     if trace is not None:
@@ -156,7 +156,7 @@ def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str
         violated = f"{trace.invariant} is violated"
         if trace.verdict == "livelock":
             return f"{violated}: after these steps, the loop is fair and can repeat forever."
-        if means.depth_first or explored.method.confluence or explored.question.after:
+        if options.depth_first or explored.method.confluence or explored.question.after:
             return f"{violated}. `wavetank shrink` may find a shorter counterexample."
         return f"{violated}. No shorter counterexample exists within these bounds."
     method = explored.method
@@ -169,7 +169,7 @@ def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str
         return f"Search complete, assuming that the spot-checked symmetry is valid: {hold}."
     if searched.is_complete:
         return f"Search complete: {hold} in all reachable states."
-    if means.depth_first and searched.stopped != "depth":
+    if options.depth_first and searched.stopped != "depth":
         return f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in the visited states."
     return (
         f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in all states at most "
@@ -179,14 +179,17 @@ def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str
 
 def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
     """Return the search result as JSON data."""
-    question, searched, trace = explored.question, explored.searched, explored.trace
+    problem, searched, trace = explored.question, explored.searched, explored.trace
     return {
-        "world": question.model.name,
-        "config": to_json_data(question.config, terse=True),
-        "at_most": {bound.name: bound.most for bound in question.at_most},
-        "after": [action.sentence() for action in question.after],
-        "only": [str(some) for some in question.some if some.only],
-        "left_out": [*question.without, *(str(some) for some in question.some if not some.only)],
+        "world": problem.model.name,
+        "config": to_json_data(problem.config, terse=True),
+        "at_most": {bound.name: bound.most for bound in problem.at_most},
+        "after": [action.sentence() for action in problem.after],
+        "only": [str(action_filter) for action_filter in problem.some if action_filter.only],
+        "left_out": [
+            *problem.without,
+            *(str(action_filter) for action_filter in problem.some if not action_filter.only),
+        ],
         "worlds": searched.distinct,
         "steps": searched.generated,
         "depth": searched.depth,
@@ -202,7 +205,7 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
         "collision": explored.collision,
         "never_taken": _unused_actions(explored),
         **name_list_json_keys(
-            "invariants", "invariant_names", (inv.name for inv in question.invariants)
+            "invariants", "invariant_names", (inv.name for inv in problem.invariants)
         ),
         "counterexample": trace and counterexample_to_json(trace),
     }

@@ -73,21 +73,21 @@ def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
     scene = scene_for_model(trace.model)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
     with put_back(defect_of(trace)):
-        for moment in replay_steps(trace):
-            if isinstance(moment, ReplayStep):
-                lines += format_rule_calls(trace, moment.number - 1)
-                description = scene.describe_action(moment.before, moment.action)
-                lines.append(truncate_line(f"  {moment.number:>{width}}. {description}"))
-                observations = filter(None, map(scene.said, moment.transition.observed))
+        for replayed in replay_steps(trace):
+            if isinstance(replayed, ReplayStep):
+                lines += format_rule_calls(trace, replayed.number - 1)
+                description = scene.describe_action(replayed.before, replayed.action)
+                lines.append(truncate_line(f"  {replayed.number:>{width}}. {description}"))
+                observations = filter(None, map(scene.said, replayed.transition.observed))
                 lines.extend(
                     truncate_line(f"  {'':>{width}}  > {each}")
                     for each in collapse_repeats(observations)
                 )
-                if not is_own_check and (violating := describe_violating_step(moment, scene)):
+                if not is_own_check and (violating := describe_violating_step(replayed, scene)):
                     lines.append(truncate_line(f"  {'':>{width}}  {violating}"))
             else:
-                lines.append(f"  then recovery without faults: {describe_recovery_phase(moment)}")
-                lines.extend(format_loop(moment) if with_loop or trace.loop else ())
+                lines.append(f"  then recovery without faults: {describe_recovery_phase(replayed)}")
+                lines.extend(format_loop(replayed) if with_loop or trace.loop else ())
     return lines + format_rule_calls(trace, len(trace.actions))
 
 
@@ -113,6 +113,7 @@ def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
 
 def format_loop(verdict: RecoveryResult[Any]) -> list[str]:
     """Return lines for the steps that repeat forever, if there are any."""
+    # The actions of the last ``cycle`` rounds.
     loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
     return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
 

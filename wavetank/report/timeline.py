@@ -103,10 +103,11 @@ class Step:
 class Timeline:
     """The steps of a run; ``steps[0]`` is the initial state. Any defect must be injected.
 
-    ``findings`` are the violations at the last step, and ``recovery`` is the recovery phase, if
-    any. ``final_calls`` are the calls of a machine's rules after the last step. ``is_own_check``
-    means that a machine's method found the violation, rather than the last step.
-    ``ends_in_teardown`` means that it did so after a recovery that is not among the steps.
+    - ``findings``: the violations at the last step.
+    - ``recovery``: the recovery phase, if any.
+    - ``final_calls``: the calls of a Hypothesis machine's rules after the last step.
+    - ``is_own_check``: a machine's method found the violation, rather than the last step.
+    - ``ends_in_teardown``: it did so after a recovery that is not among the steps.
     """
 
     def __init__(self, model: str, config: Any) -> None:
@@ -127,12 +128,12 @@ class Timeline:
     def of(cls, trace: Trace, *, every_round: bool = False) -> Timeline:
         """Replay a trace. With ``every_round``, a long recovery phase is not abridged."""
         timeline = cls(trace.model, trace.config)
-        for moment in replay_steps(trace):
-            if isinstance(moment, ReplayStep):
-                timeline.add(moment.action, moment.small)
+        for replayed in replay_steps(trace):
+            if isinstance(replayed, ReplayStep):
+                timeline.add(replayed.action, replayed.small)
             else:
-                timeline.add_recovery(moment, every_round=every_round)
-            timeline.end_with(moment.findings)
+                timeline.add_recovery(replayed, every_round=every_round)
+            timeline.end_with(replayed.findings)
         if not trace.actions and is_invariant_external(trace):
             timeline.end_with((Finding(placeholder_invariant(trace.invariant), trace.evidence),))
         if trace.machine is not None:
@@ -143,10 +144,10 @@ class Timeline:
         calls = trace.machine.calls if trace.machine else ()
         self.is_own_check = trace.machine is not None and trace.machine.is_own_check
         self.ends_in_teardown = self.is_own_check and bool(trace.machine and trace.machine.ends)
-        for at, step in enumerate(self.steps[1 : len(trace.actions) + 1]):
-            begun = tuple(line.strip() for line in format_rule_calls(trace, at))
-            in_call = any(call.start <= at < call.stop for call in calls)
-            self.steps[at + 1] = evolve(step, calls=begun, in_call=in_call)
+        for position, step in enumerate(self.steps[1 : len(trace.actions) + 1]):
+            begun = tuple(line.strip() for line in format_rule_calls(trace, position))
+            in_call = any(call.start <= position < call.stop for call in calls)
+            self.steps[position + 1] = evolve(step, calls=begun, in_call=in_call)
         self.final_calls = tuple(map(str.strip, format_rule_calls(trace, len(trace.actions))))
 
     @property
@@ -186,9 +187,11 @@ class Timeline:
         small = []
         for each, transition in done:
             events = tuple(self._events(tracker, state, each, transition))
-            small.append(SmallStep(each, each.sentence(), events, self._fault(each)))
+            small.append(SmallStep(each, each.sentence(), events, self._fault_label_of(each)))
             state = transition.state
-        faults = [each.fault for each in small if each.fault] or filter(None, [self._fault(action)])
+        faults = [each.fault for each in small if each.fault] or filter(
+            None, [self._fault_label_of(action)]
+        )
         self._append(
             tracker,
             action,
@@ -206,23 +209,28 @@ class Timeline:
         ends = (0, *recovery.round_ends)
         total = len(ends) - 1
         cycle = recovery.cycle if recovery.findings else 0
-        final = total - (cycle or LAST_ROUNDS_SHOWN)
+        first_final_round = total - (cycle or LAST_ROUNDS_SHOWN)
         omitted = [
-            n for n in range(max(final, 0)) if ends[n] >= MAX_RECOVERY_STEPS and not every_round
+            n
+            for n in range(max(first_final_round, 0))
+            if ends[n] >= MAX_RECOVERY_STEPS and not every_round
         ]
         for number in range(total):
             if number not in omitted:
-                phase = "cycle" if cycle and number >= final else "calm"
+                phase = "cycle" if cycle and number >= first_final_round else "calm"
                 for action in recovery.actions[ends[number] : ends[number + 1]]:
                     self.add(action, self._small_steps(action, recovery), phase, number + 1)
             elif number == omitted[0]:
-                actions = recovery.actions[ends[number] : ends[final]]
+                actions = recovery.actions[ends[number] : ends[first_final_round]]
                 state = self.state
                 for action in actions:
                     state = self.model.step(state, action).state
-                text = f"rounds {number + 1} to {final} ({format_count(len(actions), 'step')})"
+                text = (
+                    f"rounds {number + 1} to {first_final_round} "
+                    f"({format_count(len(actions), 'step')})"
+                )
                 tracker = MessageTracker(self.scene.in_flight, state)
-                self._append(tracker, None, text, state, phase="calm", round=final)
+                self._append(tracker, None, text, state, phase="calm", round=first_final_round)
 
     def _small_steps(self, action: Action, recovery: RecoveryResult[Any]) -> SmallStepTransitions:
         """Return the small steps of a recovery action. The last one may have raised an error."""
@@ -246,7 +254,7 @@ class Timeline:
         self.steps.append(Step(action, text, state, cards, changes=changes, **fields))
         self._trackers.append(tracker)
 
-    def _fault(self, action: Action) -> str:
+    def _fault_label_of(self, action: Action) -> str:
         rule = self.model.rule_of(action)
         return fault_label(rule.fault) if rule is not None and rule.fault else ""
 
@@ -258,17 +266,17 @@ class Timeline:
         if self.scene.in_flight is no_in_flight_arrows:
             yield from events
             return
-        number, moved = len(self.steps), self.scene.arrow(state, action)
-        ended = tracker.follow(number, done.state, moved)
-        own = ended.pop(0) if moved is not None and moved.fate is not Fate.DOUBLED else None
+        number, arrow = len(self.steps), self.scene.arrow(state, action)
+        ended = tracker.follow(number, done.state, arrow)
+        tracked = ended.pop(0) if arrow is not None and arrow.fate is not Fate.DOUBLED else None
         for event in events:
             if (
-                own
-                and own.sent < number
+                tracked
+                and tracked.sent < number
                 and isinstance(event, Arrow)
-                and event.message == own.arrow.message
+                and event.message == tracked.arrow.message
             ):
-                event = evolve(event, sent=own.sent)
+                event = evolve(event, sent=tracked.sent)
             yield event
         for lost in ended:
             yield evolve(lost.arrow, fate=Fate.LOST, sent=lost.sent if lost.sent < number else None)

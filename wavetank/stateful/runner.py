@@ -36,7 +36,7 @@ def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None
         if error is None and test.may_generate(wanted):
             # 3. Play the timelines: each disturbance alone, and then in pairs.
             if may_have_timelines(machine):
-                _run_phase(test, search_timelines_of_class, test, wanted)
+                _run_phase(test, wanted, search_timelines_of_class, test, wanted)
 
             # 4. Let Hypothesis make random runs. If a timeline has failed, it repeats that one
             # instead, and so stores it like a failure of its own.
@@ -48,15 +48,17 @@ def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None
         # 5. Shrink. There is one failure, unless Hypothesis has raised a group of them.
         failures = test.failures_in(error)
         for each in failures:
-            each.shrunk = _run_phase(test, shrink_failure, each.machine, each.found)
+            each.shrunk = _run_phase(test, wanted, shrink_failure, each.machine, each.found)
 
         # 6. Report. The pytest plugin prints and saves the trace that the error carries.
         for each in failures:
-            _run_phase(test, attach_counterexample, each.machine, each.shrunk)
+            _run_phase(test, wanted, attach_counterexample, each.machine, each.shrunk)
         raise error_to_report(error, failures)
 
 
-def _run_phase(test: MachineTest, phase: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+def _run_phase(
+    test: MachineTest, wanted: settings, phase: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
+) -> T:
     """Call a phase as if in a test case: the bug is injected, and ``note`` and ``assume`` work."""
     with case_conditions(test.machine.defect):
-        return run_in_hypothesis_test(partial(phase, *args, **kwargs))
+        return run_in_hypothesis_test(partial(phase, *args, **kwargs), wanted)

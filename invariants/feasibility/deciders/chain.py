@@ -1,6 +1,8 @@
-"""Decider chain: runs the deciders, cheapest first, and minimises the reasons of a refutation.
+"""Runs the placement algorithms, cheapest first, and minimises the reasons of a failure.
 
-Each decider returns a plan, a refutation, or None if it cannot decide.
+Each algorithm, or *decider*, returns a plan that places the pods, a *refutation* (a proof that they
+do not fit), or None if it cannot decide. A *group* is a set of identical pods, and a *kind* is a
+set of groups that the constraints do not distinguish. ``left`` returns the remaining seconds.
 
 Counting comes before the solver, because z3 alone stalls from about 50 tight nodes. The time limit
 is the only clock in ``invariants/``, and decides whether there is an answer, never which.
@@ -86,12 +88,17 @@ DECIDER_CHAIN = (
     DeciderStage("z3", solve_exactly, pairs=(0, MAX_Z3_PAIRS)),
     DeciderStage("parts", repack_node_subsets, pairs=(MAX_Z3_PAIRS + 1, inf)),
 )
+"""The stages in the order in which they run. A decider can recur with more time.
+
+The two numbers of a stage are its fraction of the remaining time and its limit in seconds.
+"""
+
 
 Placements = Iterator[tuple[int, str, int]]
 """Placements in order, as (group index, node name, number of pods)."""
 
 CoreReason = int | str
-"""The index of a group that must be placed, or the description of a constraint."""
+"""One element of an unsatisfiable core: a group's index, or a constraint's description."""
 
 
 def run_deciders(
@@ -102,16 +109,18 @@ def run_deciders(
         count_kind_node_pairs(instance),
         not all(map(is_per_node_limit, instance.rules)),
     )
-    for each in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
+    # With too many pods to place, only the first stage (counting) runs.
+    for stage in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
         if (
-            each.pairs[0] <= pairs <= each.pairs[1]
-            and has_rules >= each.is_for_rules
+            stage.pairs[0] <= pairs <= stage.pairs[1]
+            # As booleans: a stage for rules runs only if there are rules.
+            and has_rules >= stage.is_for_rules
             and left() > 0
         ):
             with suppress(OutOfTime):
-                found = each.decide(instance, share_of_deadline(left, each.part, each.seconds))
-                if found is not None:
-                    return found, each.name
+                verdict = stage.decide(instance, share_of_deadline(left, stage.part, stage.seconds))
+                if verdict is not None:
+                    return verdict, stage.name
     return None, ""
 
 
@@ -124,51 +133,60 @@ def solve_placement(
     """
     filters = FilterConstraints(problem, left)
     instance = ProblemInstance(filters, filters.groups, filters.reasons, left)
+    # Reserve 5% to 25% of the time, growing with the pods, for verifying the placement.
     checker_share = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
-    found, by = run_deciders(instance, share_of_deadline(left, 1 - checker_share))
-    if not isinstance(found, Refutation):
-        return decode_plan(instance, instance.best if found is None else found), by
-    summary, out = found.summary, _min_unplaced_pods(instance, found)
-    sets: list[tuple[str, ...]] = []
-    minimal, wanted = explain, set(filters.groups)
+    verdict, decider = run_deciders(instance, share_of_deadline(left, 1 - checker_share))
+    if not isinstance(verdict, Refutation):
+        return decode_plan(instance, instance.best if verdict is None else verdict), decider
+    summary, min_unplaced = verdict.summary, _min_unplaced_pods(instance, verdict)
+    reason_sets: list[tuple[str, ...]] = []
+    minimal, remaining = explain, set(filters.groups)
     with suppress(OutOfTime):
-        while isinstance(found, Refutation):
-            core = _extract_unsat_core(filters, instance, found)
+        # Each pass explains one refutation, drops its groups, and looks for an independent one.
+        while isinstance(verdict, Refutation):
+            core = _extract_unsat_core(filters, instance, verdict)
             is_short = sum(isinstance(each, int) for each in core) <= MAX_READABLE_GROUPS
             if explain:
                 core, is_proved = _minimize_unsat_core(
                     filters, core, share_of_deadline(left, 0.5, inf if is_short else 1)
                 )
                 minimal &= is_proved
-            sets.append(
+            reason_sets.append(
                 tuple(r if isinstance(r, str) else format_demand(problem.groups[r]) for r in core)
             )
-            wanted.difference_update(core)
-            if not explain or not wanted or len(sets) == MAX_REASON_SETS:
+            remaining.difference_update(core)
+            if not explain or not remaining or len(reason_sets) == MAX_REASON_SETS:
                 break
-            instance = ProblemInstance(filters, sorted(wanted), filters.reasons, left)
+            instance = ProblemInstance(filters, sorted(remaining), filters.reasons, left)
             is_small = count_kind_node_pairs(instance) <= 100
-            found = (
+            verdict = (
                 run_deciders(instance, share_of_deadline(left, 0.25))[0]
                 if is_small
                 else refute_by_counting(instance, left)
             )
-    return Infeasible(sets[0], tuple(sets[1:]), minimal, summary, max(out, len(sets)), by)
+    return Infeasible(
+        reason_sets[0],
+        tuple(reason_sets[1:]),
+        minimal,
+        summary,
+        max(min_unplaced, len(reason_sets)),
+        decider,
+    )
 
 
 def decode_plan(instance: ProblemInstance, plan: PlacementPlan) -> Placements:
     """Convert a plan over pod kinds and node indexes to groups and node names."""
-    names = [room.name for room in instance.problem.nodes]
+    names = [node_info.name for node_info in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]
-    groups = [own[::-1] for own in instance.groups]
+    groups = [kind_groups[::-1] for kind_groups in instance.groups]
     for kind, nodes, counts in plan:
         for node, pods in zip(nodes.tolist(), counts.tolist(), strict=True):
             while pods:
-                g = groups[kind][-1]
-                now = min(pods, waiting[g])
-                yield g, names[node], now
-                pods, waiting[g] = pods - now, waiting[g] - now
-                if not waiting[g]:
+                group_index = groups[kind][-1]
+                placed = min(pods, waiting[group_index])
+                yield group_index, names[node], placed
+                pods, waiting[group_index] = pods - placed, waiting[group_index] - placed
+                if not waiting[group_index]:
                     groups[kind].pop()
 
 
@@ -178,8 +196,8 @@ def _min_unplaced_pods(instance: ProblemInstance, refuted: Refutation) -> int:
         return 1
     capacity, dropped = refuted.bound, 0
     for kind, weight in sorted(refuted.weights.items(), key=lambda each: each[1]):
-        inside = min(instance.needed[kind], capacity // weight)
-        capacity, dropped = capacity - inside * weight, dropped + instance.needed[kind] - inside
+        fitting = min(instance.needed[kind], capacity // weight)
+        capacity, dropped = capacity - fitting * weight, dropped + instance.needed[kind] - fitting
     return dropped
 
 
@@ -201,7 +219,7 @@ def _extract_unsat_core(
         return [*sorted(groups), refuted.reason]
     present, rules = add_enabling_groups(filters, groups, instance.reasons)
     applicable = {rule.reason for rule in rules} | {
-        b.reason for g in present for b in filters.bars[g]
+        restriction.reason for g in present for restriction in filters.bars[g]
     }
     return [
         *sorted(groups),
@@ -210,25 +228,30 @@ def _extract_unsat_core(
 
 
 def _minimize_unsat_core(
-    filters: FilterConstraints, core: Sequence[CoreReason], left: TimeLeft
+    filters: FilterConstraints, core: Sequence[CoreReason], time_left: TimeLeft
 ) -> tuple[list[CoreReason], bool]:
     """Remove redundant reasons. Return the rest, and whether all of them are proved necessary.
 
     A reason is necessary if a placement exists without it. A reason whose check is undecided is
     kept, but not counted as proved, and is retried after the others.
     """
-    kept, needed = list(core), set[CoreReason]()
+    kept, necessary = list(core), set[CoreReason]()
     with suppress(OutOfTime):
-        for part in (0.05, 0.5):
+        # Two passes: each check gets 5% of the remaining time, and an undecided one then gets 50%.
+        for fraction in (0.05, 0.5):
             for reason in kept[::-1]:
-                if reason in needed or reason not in kept:
+                if reason in necessary or reason not in kept:
                     continue
                 groups = [each for each in kept if isinstance(each, int) and each != reason]
                 rules = {each for each in kept if isinstance(each, str) and each != reason}
-                instance = ProblemInstance(filters, groups, rules, left)
-                found = run_deciders(instance, share_of_deadline(left, part))[0] if groups else []
-                if isinstance(found, Refutation):
-                    kept = _extract_unsat_core(filters, instance, found)
-                elif found is not None:
-                    needed.add(reason)
-    return kept, needed.issuperset(kept)
+                instance = ProblemInstance(filters, groups, rules, time_left)
+                verdict = (
+                    run_deciders(instance, share_of_deadline(time_left, fraction))[0]
+                    if groups
+                    else []
+                )
+                if isinstance(verdict, Refutation):
+                    kept = _extract_unsat_core(filters, instance, verdict)
+                elif verdict is not None:
+                    necessary.add(reason)
+    return kept, necessary.issuperset(kept)

@@ -1,5 +1,8 @@
 """Column generation: chooses how many nodes of each class to fill with each pattern.
 
+A *kind* is a set of interchangeable pods, and a *class* a set of interchangeable nodes. A *pattern*
+is one way to fill a node: a number of pods of each kind. ``left`` returns the remaining seconds.
+
 Source: Gilmore and Gomory, "A linear programming approach to the cutting-stock problem" (1961). A
 linear program chooses among the known patterns, and its dual prices indicate which new patterns
 would help. It minimises the nodes used, to leave spare capacity for the last pods. The integer part
@@ -32,7 +35,10 @@ MAX_PRICING_CELLS = 150_000
 """Limit on the number of patterns tried per round, times the number of kinds."""
 
 MAX_ROUNDS = 200
+"""Maximum number of times that patterns are added to one linear program."""
+
 EPSILON = 1e-6
+"""Floating-point results below this count as zero."""
 
 
 @frozen(eq=False)
@@ -60,9 +66,9 @@ class BinPackingProblem:
     def part(self, nodes: Array, pods: Array) -> BinPackingProblem:
         """Return the subproblem of these pods on these nodes, omitting kinds without pods."""
         kinds = pods > 0
-        most = np.minimum(self.most[nodes][:, kinds], pods[kinds])
+        max_pods = np.minimum(self.most[nodes][:, kinds], pods[kinds])
         return BinPackingProblem(
-            pods[kinds], self.weights[kinds], self.room[nodes], most, self.scarcity
+            pods[kinds], self.weights[kinds], self.room[nodes], max_pods, self.scarcity
         )
 
     def classes(self) -> Array:
@@ -81,16 +87,16 @@ class BinPackingProblem:
 
     def topped_up(self, placed: Array) -> Array:
         """Return ``placed`` with the unplaced pods added wherever they fit, largest first."""
-        found, out, free = placed.copy(), self.out(placed), self.room - placed @ self.weights
+        result, unplaced, free = placed.copy(), self.out(placed), self.room - placed @ self.weights
         for kind in np.argsort(-self.sizes, kind="stable"):
-            if out[kind]:
+            if unplaced[kind]:
                 fits = max_pods_that_fit(
-                    self.weights[kind], free, self.most[:, kind] - found[:, kind]
+                    self.weights[kind], free, self.most[:, kind] - result[:, kind]
                 )
-                more = fill_nodes_in_order(out[kind], fits)
-                found[:, kind] += more
-                free -= more[:, None] * self.weights[kind]
-        return found
+                added = fill_nodes_in_order(unplaced[kind], fits)
+                result[:, kind] += added
+                free -= added[:, None] * self.weights[kind]
+        return result
 
 
 def pack_by_patterns(
@@ -100,154 +106,185 @@ def pack_by_patterns(
     left: TimeLeft,
     refutes: bool = False,
 ) -> Array | Refutation:
-    """Return the best placement found by the deadline, by node and kind, never worse than
-    ``start``.
+    """Return the best placement found by the deadline, indexed by node and kind.
 
-    With ``refutes``, also search for prices at which the pods are worth more than all nodes can
-    hold, which proves infeasibility.
+    It is never worse than ``start``. ``dice`` is the random generator. With ``refutes``, also
+    search for prices at which the pods are worth more than all nodes can hold, which proves
+    infeasibility.
     """
     best, placed = start, np.zeros_like(start)
     nodes = np.arange(len(start))
-    patterns, homes = start, packing.classes()
-    classes = homes
+    patterns, class_ids = start, packing.classes()
+    classes = class_ids
     with suppress(OutOfTime):
         while len(nodes) and packing.lack(best):
-            out = packing.out(placed)
-            kinds = np.flatnonzero(out)
-            master = _MasterProblem(packing.part(nodes, out), classes[nodes], dice, left)
-            master.add(patterns[:, kinds], homes)
+            unplaced = packing.out(placed)
+            kinds = np.flatnonzero(unplaced)
+            master = _MasterProblem(packing.part(nodes, unplaced), classes[nodes], dice, left)
+            master.add(patterns[:, kinds], class_ids)
             is_first = len(nodes) == len(start)
             refuted = master.improve(is_first, refutes and is_first)
             if refuted is not None:
                 return Refutation(
                     {int(kinds[k]): w for k, w in refuted.weights.items()}, refuted.bound
                 )
-            done, rounded = master.rounded()
+            is_fixed, rounded = master.rounded()
             placed[np.ix_(nodes, kinds)] = rounded
             check_deadline(left)
             best = min(packing.topped_up(placed), best, key=packing.lack)
-            nodes = nodes[~done]
+            nodes = nodes[~is_fixed]
             placed[nodes] = 0
-            if not done.any():
+            if not is_fixed.any():
                 break
             kept = master.promising()
-            patterns = np.zeros((len(kept), len(out)), np.int64)
-            patterns[:, kinds], homes = master.patterns[kept], master.names[master.homes[kept]]
+            patterns = np.zeros((len(kept), len(unplaced)), np.int64)
+            patterns[:, kinds], class_ids = (
+                master.patterns[kept],
+                master.names[master.pattern_classes[kept]],
+            )
     return best
 
 
 class _MasterProblem:
-    """The master problem: a row per pod kind and per node class, and a column per pattern."""
+    """The master problem: a row per pod kind and per node class, and a column per pattern.
+
+    - ``names``: for each node class here, its index in the whole problem.
+    - ``classes``: the class of each node.
+    - ``nodes``, ``room``, ``most``, ``costs``: by class, the number of nodes, and one node's free
+      capacity, pod limits by kind, and cost.
+    - ``kinds``: the number of pod kinds.
+    - ``patterns``, ``pattern_classes``: the patterns so far, and the node class of each.
+    - ``known``: the same as a set, to skip duplicates.
+    - ``used``: the fractional number of nodes that the last solution fills with each pattern.
+    - ``prices``: the dual price of each pod kind.
+    - ``class_prices``: the value that a pattern must exceed to improve the solution, by class.
+    """
 
     def __init__(
         self, packing: BinPackingProblem, classes: Array, dice: np.random.Generator, left: TimeLeft
     ) -> None:
-        self.packing, self.dice, self.left = packing, dice, left
+        self.packing, self.rng, self.time_left = packing, dice, left
+        # The flags request the first node of each class, the inverse and the counts.
         self.names, first, self.classes, self.nodes = np.unique(classes, True, True, True)
         self.room, self.most = packing.room[first], packing.most[first]
         self.costs = self.room @ packing.scarcity + 1e-4
         self.kinds = kinds = len(packing.pods)
         lower = np.append(packing.pods, np.full(len(first), -np.inf))
         upper = np.append(np.full(kinds, np.inf), self.nodes)
+        # Strategy 4 is the primal simplex, which can resume after columns are added.
         self.program = LinearProgram(lower, upper, simplex_strategy=4, presolve="off")
+        # The first columns stand for unplaced pods, so that there is always a solution.
         self.program.add(
             UNPLACED_PENALTY * packing.sizes, np.arange(kinds), np.arange(kinds), np.ones(kinds)
         )
         self.patterns: Array = np.zeros((0, kinds), np.int64)
-        self.homes: Array = np.zeros(0, np.int64)
+        self.pattern_classes: Array = np.zeros(0, np.int64)
         self.known: set[tuple[int, bytes]] = set()
         self.used: Array = np.zeros(0)
-        self.prices, self.rents = packing.sizes, self.costs
+        self.prices, self.class_prices = packing.sizes, self.costs
 
     def add(self, patterns: Array, names: Array) -> int:
         """Add patterns for the node classes ``names``, and return how many were new."""
         is_known = np.isin(names, self.names)
-        homes = np.searchsorted(self.names, names[is_known])
-        patterns = np.minimum(patterns[is_known], self.most[homes])
+        class_ids = np.searchsorted(self.names, names[is_known])
+        patterns = np.minimum(patterns[is_known], self.most[class_ids])
         new: list[int] = []
         for row, key in enumerate(
-            zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
+            zip(class_ids.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
         ):
+            # Add at most about three patterns per row at a time, to keep the program small.
             if key not in self.known and len(new) < 3 * (self.kinds + len(self.names)) + 20:
                 self.known.add(key)
                 new.append(row)
-        patterns, homes = patterns[new], homes[new]
+        patterns, class_ids = patterns[new], class_ids[new]
         columns, kinds = np.nonzero(patterns)
         self.program.add(
-            self.costs[homes],
+            self.costs[class_ids],
             np.append(columns, np.arange(len(new))),
-            np.append(kinds, self.kinds + homes),
+            np.append(kinds, self.kinds + class_ids),
             np.append(patterns[columns, kinds], np.ones(len(new))),
         )
         self.patterns = np.vstack([self.patterns, patterns])
-        self.homes = np.append(self.homes, homes)
+        self.pattern_classes = np.append(self.pattern_classes, class_ids)
         return len(new)
 
     def improve(self, is_first: bool, refutes: bool) -> Refutation | None:
         """Add patterns until all pods are covered with spare capacity, or progress stops."""
         costs: list[float] = []
         for _ in range(MAX_ROUNDS):
-            lack = self._solve()
-            spare = float(self.costs @ self.nodes - self.costs[self.homes] @ self.used)
-            costs.append(UNPLACED_PENALTY * lack - spare)
-            patience = (4 if is_first else 2) if lack > EPSILON else 1
+            unplaced_size = self._solve()
+            spare = float(self.costs @ self.nodes - self.costs[self.pattern_classes] @ self.used)
+            costs.append(UNPLACED_PENALTY * unplaced_size - spare)
+            # Progress is measured over this many rounds. A gain of less than 5% counts as none.
+            patience = (4 if is_first else 2) if unplaced_size > EPSILON else 1
             gain = costs[-1 - patience] - costs[-1] if len(costs) > patience else np.inf
-            if lack <= EPSILON and spare > 0.05 * min(
+            if unplaced_size <= EPSILON and spare > 0.05 * min(
                 self.kinds + len(self.names), self.nodes.sum()
             ):
                 return None
             if gain > 0.05 * abs(costs[-1]) + EPSILON:
-                self._add_good()
+                self._add_heuristic_patterns()
                 continue
-            found = self._add_best() if refutes and lack > EPSILON else 0
-            if isinstance(found, Refutation):
-                return found
-            if not found:
+            added = self._add_optimal_patterns() if refutes and unplaced_size > EPSILON else 0
+            if isinstance(added, Refutation):
+                return added
+            if not added:
                 return None
         self._solve()
         return None
 
     def _solve(self) -> float:
         """Solve the program and return the total size of the pods left unplaced."""
-        values, prices = self.program.solve(self.left)
+        values, prices = self.program.solve(self.time_left)
         self.used = values[self.kinds :]
         self.prices = np.where(prices[: self.kinds] > 1e-9, prices[: self.kinds], 0)
-        self.rents = self.costs - prices[self.kinds :]
+        self.class_prices = self.costs - prices[self.kinds :]
         return float(values[: self.kinds] @ self.packing.sizes)
 
-    def _gains(self, patterns: Array, homes: Array) -> Array:
-        return np.asarray(patterns @ self.prices - self.rents[homes])
+    def _gains(self, patterns: Array, class_ids: Array) -> Array:
+        """Return by how much each pattern would improve the solution (its negated reduced cost)."""
+        return np.asarray(patterns @ self.prices - self.class_prices[class_ids])
 
-    def _add_good(self) -> None:
+    def _add_heuristic_patterns(self) -> None:
         """Add heuristic variations of the patterns in use.
 
         Those have zero reduced cost, so any improvement on them helps.
         """
-        used, every = np.flatnonzero(self.used > EPSILON), np.arange(len(self.names))
+        used, all_classes = np.flatnonzero(self.used > EPSILON), np.arange(len(self.names))
         tries = max(min(MAX_PRICING_CELLS // self.kinds, 12 * len(used) + 200), len(used))
         used = np.resize(used, tries if len(used) else 0)
-        homes = np.append(self.homes[used], every)
-        begun = np.vstack([remove_random_pods(self.patterns[used], self.dice), self.most * 0])
+        class_ids = np.append(self.pattern_classes[used], all_classes)
+        partial = np.vstack([remove_random_pods(self.patterns[used], self.rng), self.most * 0])
         prices = self.prices + 1e-7 * self.packing.sizes
-        room, most, weights = self.room[homes], self.most[homes], self.packing.weights
-        found = fill_patterns(begun, room, most, weights, prices, self.dice, self.left)
-        gains = self._gains(found, homes) / self.costs[homes]
+        capacity, max_pods, weights = (
+            self.room[class_ids],
+            self.most[class_ids],
+            self.packing.weights,
+        )
+        candidates = fill_patterns(
+            partial, capacity, max_pods, weights, prices, self.rng, self.time_left
+        )
+        gains = self._gains(candidates, class_ids) / self.costs[class_ids]
         order = np.argsort(-gains, kind="stable")[: np.count_nonzero(gains > EPSILON)]
-        first = np.sort(np.unique(np.append(used, -1 - every)[order], return_index=True)[1])
+        # Take the best variation of each pattern and class, and then the 40 best overall.
+        first = np.sort(np.unique(np.append(used, -1 - all_classes)[order], return_index=True)[1])
         order = np.append(order[first], order[:40])
-        self.add(found[order], self.names[homes[order]])
+        self.add(candidates[order], self.names[class_ids[order]])
 
-    def _add_best(self) -> Refutation | int:
+    def _add_optimal_patterns(self) -> Refutation | int:
         """Add each node class's optimal pattern, or prove in integers that no pattern suffices."""
+        # Scale the prices to integers, so that the proof does not depend on floating point.
         prices = (self.prices / self.prices.max() * 2**24).astype(np.int64)
         best = self.most * 0
         order = np.argsort(self.patterns @ prices, kind="stable")
-        best[self.homes[order]] = self.patterns[order]
-        for home, (room, most) in enumerate(zip(self.room, self.most, strict=True)):
-            found = best_pattern(room, most, self.packing.weights, prices, best[home], self.left)
+        best[self.pattern_classes[order]] = self.patterns[order]
+        for class_id, (capacity, max_pods) in enumerate(zip(self.room, self.most, strict=True)):
+            found = best_pattern(
+                capacity, max_pods, self.packing.weights, prices, best[class_id], self.time_left
+            )
             if found is None:
                 return 0
-            best[home] = found
+            best[class_id] = found
         bound = int((best @ prices).astype(object) @ self.nodes)
         if int(self.packing.pods @ prices) > bound:
             return Refutation({k: price for k, price in enumerate(prices.tolist()) if price}, bound)
@@ -260,27 +297,29 @@ class _MasterProblem:
         The integer parts are fixed, followed by the largest fractions, up to a fifth of the nodes
         in use.
         """
-        whole = np.floor(self.used + EPSILON).astype(np.int64)
-        rest = self.used - whole
-        order = np.argsort(-rest, kind="stable")[: np.count_nonzero(rest > EPSILON)]
+        integer_parts = np.floor(self.used + EPSILON).astype(np.int64)
+        fractions = self.used - integer_parts
+        order = np.argsort(-fractions, kind="stable")[: np.count_nonzero(fractions > EPSILON)]
         empty: list[list[int]] = [[] for _ in self.names]
-        for node, home in enumerate(self.classes.tolist()):
-            empty[home].append(node)
-        placed, out = self.packing.most * 0, self.packing.pods.copy()
-        done = np.zeros(len(placed), bool)
-        sure = int(whole.sum())
-        wanted = max(sure, int(self.used.sum() / 5), 1)
-        for at, row in enumerate(np.append(np.repeat(np.arange(len(whole)), whole), order)):
-            check_deadline(self.left)
-            pattern, nodes = self.patterns[row], empty[self.homes[row]]
-            if nodes and (at < sure or (pattern <= out).all()):
+        for node, class_id in enumerate(self.classes.tolist()):
+            empty[class_id].append(node)
+        placed, unplaced = self.packing.most * 0, self.packing.pods.copy()
+        is_fixed = np.zeros(len(placed), bool)
+        integer_total = int(integer_parts.sum())
+        to_fix = max(integer_total, int(self.used.sum() / 5), 1)
+        for position, row in enumerate(
+            np.append(np.repeat(np.arange(len(integer_parts)), integer_parts), order)
+        ):
+            check_deadline(self.time_left)
+            pattern, nodes = self.patterns[row], empty[self.pattern_classes[row]]
+            if nodes and (position < integer_total or (pattern <= unplaced).all()):
                 node = nodes.pop()
-                placed[node] = np.minimum(pattern, out)
-                out -= placed[node]
-                done[node], wanted = wanted > 0, wanted - 1
-        return done, placed
+                placed[node] = np.minimum(pattern, unplaced)
+                unplaced -= placed[node]
+                is_fixed[node], to_fix = to_fix > 0, to_fix - 1
+        return is_fixed, placed
 
     def promising(self) -> Array:
         """Return the pattern indexes: those in use first, then the rest by reduced cost."""
-        gains = self._gains(self.patterns, self.homes) + (self.used > EPSILON)
+        gains = self._gains(self.patterns, self.pattern_classes) + (self.used > EPSILON)
         return np.argsort(-gains, kind="stable")

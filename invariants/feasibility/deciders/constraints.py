@@ -1,8 +1,10 @@
-"""The five constraint forms: node restriction, capacity, anti-affinity, affinity and spread.
+"""Five constraint forms: node restriction, capacity, anti-affinity, affinity and spread.
 
-Every scheduler filter is translated into these, with pods and nodes as indexes. A rule has a
-``reason`` for the user, the ``roles`` of the pod kinds that it applies to, and counters that are
-updated as pods are placed.
+Every scheduler filter is translated into these, with pods and nodes as indexes. A *kind* is a set
+of interchangeable pods. A rule has a ``reason`` for the user, and the ``roles`` of the pod kinds
+that it applies to. It keeps its counters in a separate ``state``: ``start`` creates it, ``admits``
+tests a placement against it, and ``put`` records one. An array by topology domain has an extra last
+element for the nodes in no domain.
 """
 
 from __future__ import annotations
@@ -41,9 +43,9 @@ class TopologyPartition:
 
     def sums(self, by_node: Array) -> Array:
         """Sum per-node values by domain. The last element is for the nodes in no domain."""
-        found = np.zeros(self.size + 1, np.int64)
-        np.add.at(found, self.of, by_node)
-        return found
+        totals = np.zeros(self.size + 1, np.int64)
+        np.add.at(totals, self.of, by_node)
+        return totals
 
 
 @frozen(eq=False)
@@ -83,22 +85,27 @@ class CapacityLimit:
 
     def start(self) -> list[Array]:
         """Return the initial state: the free capacity, then the users of each shared unit."""
-        return [self.room.copy(), *(paid.astype(np.int64) for _, paid in self.shared)]
+        return [self.room.copy(), *(in_use.astype(np.int64) for _, in_use in self.shared)]
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
         """Return whether one more pod of the kind fits on the node."""
-        at = self.at(node)
-        first = (kind in who and not state[i][at] for i, (who, _) in enumerate(self.shared, 1))
-        return bool(self.roles[kind] + sum(first) <= state[0][at])
+        domain = self.at(node)
+        # A shared unit is charged only to its first user in the domain.
+        new_units = (
+            kind in kinds and not state[i][domain] for i, (kinds, _) in enumerate(self.shared, 1)
+        )
+        return bool(self.roles[kind] + sum(new_units) <= state[0][domain])
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
         """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
-        at = self.at(nodes)
-        np.subtract.at(state[0], at, np.asarray(counts, self.room.dtype) * self.roles[kind])
-        for i, (who, _) in enumerate(self.shared, 1):
-            if kind in who:
+        domain = self.at(nodes)
+        np.subtract.at(state[0], domain, np.asarray(counts, self.room.dtype) * self.roles[kind])
+        for i, (kinds, _) in enumerate(self.shared, 1):
+            if kind in kinds:
+                # Release the shared unit, add its new users, and charge it again where it is in
+                # use.
                 state[0] += state[i] > 0
-                np.add.at(state[i], at, counts)
+                np.add.at(state[i], domain, counts)
                 state[0] -= state[i] > 0
 
 
@@ -116,15 +123,17 @@ class AntiAffinityRule:
 
     def admits(self, state: list[Array], kind: int, nodes: Any) -> Any:
         """Return whether a pod of the kind may be placed, for one node or an array of nodes."""
-        at, role = self.topologies[0].of[nodes], self.roles[kind]
-        against = state[1][at] * (role & OWNS) + state[0][at] * (role & COUNTS)
-        return (against == 0) | (at == self.topologies[0].size)
+        domain, role = self.topologies[0].of[nodes], self.roles[kind]
+        # An owner conflicts with the matching pods in its domain, and a matching pod with the
+        # owners.
+        conflicts = state[1][domain] * (role & OWNS) + state[0][domain] * (role & COUNTS)
+        return (conflicts == 0) | (domain == self.topologies[0].size)
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
         """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
-        for number, role in zip(state, (OWNS, COUNTS), strict=True):
+        for pod_counts, role in zip(state, (OWNS, COUNTS), strict=True):
             if self.roles[kind] & role:
-                np.add.at(number, self.topologies[0].of[nodes], counts)
+                np.add.at(pod_counts, self.topologies[0].of[nodes], counts)
 
 
 @frozen(eq=False)
@@ -143,22 +152,23 @@ class OrderDependentRule:
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
         """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
         if self.roles[kind] & COUNTS:
-            for number, topology in zip(state, self.topologies, strict=True):
-                np.add.at(number, topology.of[nodes], counts)
+            for pod_counts, topology in zip(state, self.topologies, strict=True):
+                np.add.at(pod_counts, topology.of[nodes], counts)
 
 
 @frozen(eq=False)
 class AffinityRule(OrderDependentRule):
-    """Affinity: an owner needs a matching pod in each of its domains, or is the first match
-    itself.
+    """Affinity: an owner needs a matching pod in each of its domains.
+
+    The exception is an owner that matches the rule itself while no other pod does.
     """
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
         """Return whether one more pod of the kind may be placed on the node now."""
         role, pairs = self.roles[kind], zip(state, self.topologies, strict=True)
-        if not role & OWNS or all(number[topology.of[node]] for number, topology in pairs):
+        if not role & OWNS or all(pod_counts[topology.of[node]] for pod_counts, topology in pairs):
             return True
-        return bool(role & COUNTS) and not any(number[:-1].any() for number in state)
+        return bool(role & COUNTS) and not any(pod_counts[:-1].any() for pod_counts in state)
 
 
 @frozen(eq=False)
@@ -174,11 +184,13 @@ class SpreadRule(OrderDependentRule):
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
         """Return whether one more pod of the kind may be placed on the node now."""
-        role, at = self.roles[kind], self.topologies[0].of[node]
-        if not role & OWNS or at == self.topologies[0].size:
+        role, domain = self.roles[kind], self.topologies[0].of[node]
+        if not role & OWNS or domain == self.topologies[0].size:
             return True
-        over = state[0][at] + (role >= COUNTS) - self.skew
-        return bool(over <= 0 or (not self.few and over <= state[0][:-1].min()))
+        # The pods that the emptiest domain must have. The new pod counts if it matches the
+        # selector.
+        required_min = state[0][domain] + (role >= COUNTS) - self.skew
+        return bool(required_min <= 0 or (not self.few and required_min <= state[0][:-1].min()))
 
 
 PlacementRule = CapacityLimit | AntiAffinityRule | AffinityRule | SpreadRule

@@ -1,5 +1,8 @@
 """z3 encoding of the placement constraints, with one variable per pod kind and node class.
 
+A *kind* is a set of interchangeable pods, and a *class* a set of nodes that are counted together.
+``left`` returns the remaining seconds.
+
 With real variables over node classes it is a relaxation. With integer variables and one class per
 node it is exact, except for the order of placement. The scheduler's checks at binding time are
 expressed as conditions on every reachable final state. Constraints are written as SMT-LIB text,
@@ -43,6 +46,7 @@ Z3_UNITS_PER_SECOND = 1_000_000
 
 def smt_sum(terms: Iterable[str]) -> str:
     """Return the SMT-LIB sum of the terms."""
+    # The zeros keep the expression valid if there are fewer than two terms.
     return f"(+ 0 0 {' '.join(terms)})"
 
 
@@ -57,8 +61,10 @@ def smt_weighted_sum(terms: Iterable[tuple[int, KindClassPair]]) -> str:
 
 
 class Z3Solver:
-    """A z3 solver with one variable of ``sort`` (Int or Real) per pair, from 0 to
-    ``most[pair]``.
+    """A z3 solver with one variable per (pod kind, node class) pair.
+
+    ``most`` gives each variable's upper bound, and ``sort`` is their SMT-LIB type, Int or Real.
+    ``text`` holds the statements not yet passed to z3.
     """
 
     def __init__(self, most: Mapping[KindClassPair, int], sort: str) -> None:
@@ -93,8 +99,10 @@ class Z3Solver:
             self.solver.set("rlimit", int(min(max(left() * Z3_UNITS_PER_SECOND, 1), 2**31)))
             before = self._units_used()
             answer = self.solver.check(*map(self.z3.Bool, switches))
+            # The modulo allows for z3's 32-bit counter wrapping around.
             left.charge((self._units_used() - before) % 2**32 / Z3_UNITS_PER_SECOND)
         else:
+            # In milliseconds, with a margin of 5%.
             self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
             answer = self.solver.check(*map(self.z3.Bool, switches))
         if answer == self.z3.unknown:
@@ -108,16 +116,22 @@ class Z3Solver:
 
     def numbers(self) -> dict[KindClassPair, int]:
         """Return the non-zero values of the pair variables in z3's model."""
-        model, found = self.solver.model(), {}
+        model, values = self.solver.model(), {}
         for variable in model:
-            letter, *pair = variable.name().split("_")
-            if letter == "x" and (number := model[variable].as_long()):
-                found[int(pair[0]), int(pair[1])] = number
-        return dict(sorted(found.items()))
+            prefix, *pair = variable.name().split("_")
+            if prefix == "x" and (number := model[variable].as_long()):
+                values[int(pair[0]), int(pair[1])] = number
+        return dict(sorted(values.items()))
 
 
 class PairVariables:
-    """The pairs of an instance over ``classes`` of nodes, with the upper bound ``most`` of each."""
+    """The (pod kind, node class) pairs of an instance that can hold at least one pod.
+
+    - ``classes``: the partition of the nodes into classes.
+    - ``first``: the first node of each class.
+    - ``most``: the maximum number of pods of each pair.
+    - ``of_kind``: the pairs of each kind.
+    """
 
     def __init__(self, instance: ProblemInstance, classes: Array, left: TimeLeft) -> None:
         self.instance = instance
@@ -128,9 +142,9 @@ class PairVariables:
         for kind in instance.kinds:
             check_deadline(left)
             fits = self.classes.sums(instance.fits(kind))
-            own = {(kind, c): int(fits[c]) for c in np.flatnonzero(fits).tolist()}
-            self.most.update(own)
-            self.of_kind.append(list(own))
+            bounds = {(kind, c): int(fits[c]) for c in np.flatnonzero(fits).tolist()}
+            self.most.update(bounds)
+            self.of_kind.append(list(bounds))
 
     def knows(self, topologies: Iterable[TopologyPartition]) -> bool:
         """Return whether every node class lies within a single domain of each topology."""
@@ -140,11 +154,11 @@ class PairVariables:
         self, kinds: Iterable[int], topology: TopologyPartition | None
     ) -> dict[int, list[KindClassPair]]:
         """Group the pairs of these kinds by domain, or by node class if ``topology`` is None."""
-        of = (topology or self.classes).of[self.first].tolist()
+        domain_of = (topology or self.classes).of[self.first].tolist()
         found = defaultdict(list)
         for kind in kinds:
             for pair in self.of_kind[kind]:
-                found[of[pair[1]]].append(pair)
+                found[domain_of[pair[1]]].append(pair)
         return found
 
     def in_domains(
@@ -156,24 +170,31 @@ class PairVariables:
         return found
 
     def rows(self, limit: CapacityLimit) -> Iterator[tuple[int, ConstraintRow]]:
-        """Yield the limit's row, in lowest terms, for each domain or class where it can be
-        exceeded.
+        """Yield each domain or class where the limit can be exceeded, with its constraint.
+
+        The weights and the bound are divided by the weights' greatest common divisor.
         """
         if not self.knows(limit.topologies):
             return
         unit = 1 if limit.shared else gcd(*limit.roles.values()) or 1
-        room = limit.room // unit
+        capacity = limit.room // unit
         if limit.topology is None:
-            by_node, room = room, np.zeros(self.classes.size, room.dtype)
-            np.add.at(room, self.classes.of, by_node)
-        for at, pairs in self.by_domain(limit.roles, limit.topology).items():
+            by_node, capacity = capacity, np.zeros(self.classes.size, capacity.dtype)
+            np.add.at(capacity, self.classes.of, by_node)
+        for domain, pairs in self.by_domain(limit.roles, limit.topology).items():
             terms = [(limit.roles[pair[0]] // unit, pair) for pair in pairs]
-            if limit.shared or sum(w * self.most[pair] for w, pair in terms) > int(room[at]):
-                yield at, (terms, int(room[at]))
+            if limit.shared or sum(w * self.most[pair] for w, pair in terms) > int(
+                capacity[domain]
+            ):
+                yield domain, (terms, int(capacity[domain]))
 
 
 class Z3Encoding(Z3Solver):
-    """A solver loaded with an instance. Each kind's demand is guarded by an assumption literal."""
+    """A solver loaded with an instance.
+
+    Each kind's demand is guarded by an assumption literal, so that the unsat core names the kinds
+    that do not fit. ``switches`` maps these literals to their kinds.
+    """
 
     def __init__(self, pairs: PairVariables, sort: str, left: TimeLeft) -> None:
         super().__init__(pairs.most, sort)
@@ -207,19 +228,22 @@ class Z3Encoding(Z3Solver):
     def _pods(self, kinds: Iterable[int], topology: TopologyPartition | None) -> dict[int, str]:
         """Return, for each domain, the SMT-LIB term for its number of pods of these kinds."""
         found = self.pairs.in_domains(kinds, topology).items()
-        return {at: smt_sum(map(variable_name, pairs)) for at, pairs in found}
+        return {domain: smt_sum(map(variable_name, pairs)) for domain, pairs in found}
 
     def _limit(self, rule: CapacityLimit) -> None:
+        """Encode a capacity limit. With integers, a shared unit counts once where it is used."""
         shared = rule.shared if self.sort == "Int" else ()
-        users = [(self._pods(sorted(who), rule.topology), paid) for who, paid in shared]
-        for at, (terms, room) in self.pairs.rows(rule):
-            once = (
-                f"(ite (> {pods[at]} 0) 1 0)" for pods, paid in users if at in pods and not paid[at]
+        users = [(self._pods(sorted(kinds), rule.topology), in_use) for kinds, in_use in shared]
+        for domain, (terms, capacity) in self.pairs.rows(rule):
+            shared_units = (
+                f"(ite (> {pods[domain]} 0) 1 0)"
+                for pods, in_use in users
+                if domain in pods and not in_use[domain]
             )
-            self.add(f"(<= {smt_sum((smt_weighted_sum(terms), *once))} {room})")
+            self.add(f"(<= {smt_sum((smt_weighted_sum(terms), *shared_units))} {capacity})")
 
     def _apart(self, rule: AntiAffinityRule) -> None:
-        """Allow pods of only one of the three roles in each domain.
+        """Encode anti-affinity: allow pods of only one of the three roles in each domain.
 
         A separate limit handles pods that both own and match the rule.
         """
@@ -228,40 +252,47 @@ class Z3Encoding(Z3Solver):
             for role in (OWNS, COUNTS, OWNS | COUNTS)
         ]
         for one, other in combinations(roles, 2):
-            for at in sorted(one.keys() & other.keys()):
-                self.add(f"(or (<= {one[at]} 0) (<= {other[at]} 0))")
+            for domain in sorted(one.keys() & other.keys()):
+                self.add(f"(or (<= {one[domain]} 0) (<= {other[domain]} 0))")
 
     def _near(self, rule: AffinityRule) -> None:
-        """Require a matching non-owner in each domain with owners, except for the very first
-        pod.
+        """Encode affinity: each domain with owners needs a matching pod that is not an owner.
+
+        The exception is the one domain in which the very first matching pod is placed.
         """
-        may_begin = not any(each[:-1].any() for each in rule.running)
+        has_no_match = not any(each[:-1].any() for each in rule.running)
         for topology, running in zip(rule.topologies, rule.running, strict=True):
             others = self._pods(kinds_with_exact_role(rule, COUNTS), topology)
-            first = self._pods(kinds_with_role(rule, OWNS | COUNTS) if may_begin else (), topology)
-            begun = []
-            for at, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
-                if not running[at]:
-                    alone = f"(and (> {owners} 0) (< {others.get(at, 0)} 1))"
-                    self.add(f"(=> {alone} (>= {first.get(at, 0)} 1))")
-                    begun.append(alone)
-            if begun:
-                self.add(f"((_ at-most 1) {' '.join(begun)})")
+            self_matching = self._pods(
+                kinds_with_role(rule, OWNS | COUNTS) if has_no_match else (), topology
+            )
+            first_domains = []
+            for domain, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
+                if not running[domain]:
+                    only_owners = f"(and (> {owners} 0) (< {others.get(domain, 0)} 1))"
+                    self.add(f"(=> {only_owners} (>= {self_matching.get(domain, 0)} 1))")
+                    first_domains.append(only_owners)
+            if first_domains:
+                self.add(f"((_ at-most 1) {' '.join(first_domains)})")
 
     def _spread(self, rule: SpreadRule, least: str) -> None:
         """Encode a topology spread constraint.
 
-        Pods that match it without owning it can be placed first or last, so they are counted only
-        where they help.
+        ``least`` names the variable for the number of matching pods in the emptiest domain. Pods
+        that match the constraint without owning it can be placed first or last, so they are counted
+        only where they help.
         """
         (topology,), (running,) = rule.topologies, rule.running
-        every = self._pods(kinds_with_role(rule, COUNTS), topology)
-        both = self._pods(kinds_with_role(rule, OWNS | COUNTS), topology)
-        at_first = 0 if rule.few else int(running[:-1].min())
-        self.add(f"({'=' if rule.few else '>='} {least} {at_first})")
-        for at in range(topology.size):
-            self.add(f"(<= {least} (+ {running[at]} {every.get(at, 0)}))")
-        for at, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
-            even = f"(<= (+ {running[at]} {both.get(at, 0)}) (+ {least} {rule.skew}))"
-            is_over = running[at] > at_first + rule.skew
-            self.add(f"(or (<= {owners} 0) {even})" if is_over else even)
+        matching = self._pods(kinds_with_role(rule, COUNTS), topology)
+        matching_owners = self._pods(kinds_with_role(rule, OWNS | COUNTS), topology)
+        initial_min = 0 if rule.few else int(running[:-1].min())
+        self.add(f"({'=' if rule.few else '>='} {least} {initial_min})")
+        for domain in range(topology.size):
+            self.add(f"(<= {least} (+ {running[domain]} {matching.get(domain, 0)}))")
+        for domain, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
+            within_skew = (
+                f"(<= (+ {running[domain]} "
+                f"{matching_owners.get(domain, 0)}) (+ {least} {rule.skew}))"
+            )
+            is_over = running[domain] > initial_min + rule.skew
+            self.add(f"(or (<= {owners} 0) {within_skew})" if is_over else within_skew)

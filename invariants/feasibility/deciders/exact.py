@@ -1,6 +1,7 @@
-"""Exact decider: z3 with one integer per pod kind and node, plus a search for a valid order.
+"""Exact placement: z3 with one integer per pod kind and node, and a search for an order.
 
-It always reaches a verdict, given enough time.
+A *kind* is a set of interchangeable pods, and ``left`` returns the remaining seconds. This
+algorithm always reaches a verdict, given enough time.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | 
         return None
     pairs = PairVariables(instance, np.arange(instance.nodes), left)
     encoding = Z3Encoding(pairs, "Int", left)
-    ordered = {
+    ordered_kinds = {
         kind
         for rule in instance.rules
         if isinstance(rule, OrderDependentRule)
@@ -42,15 +43,18 @@ def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | 
     }
     is_exhaustive = True
     while (refuted := encoding.refuted(left)) is None:
-        numbers = encoding.numbers()
+        counts = encoding.numbers()
         try:
-            plan = order_placements(instance, numbers, share_of_deadline(left, 0.25))
+            plan = order_placements(instance, counts, share_of_deadline(left, 0.25))
         except OutOfTime:
+            # This model is excluded without proof, so a later unsat result proves nothing.
             plan, is_exhaustive = None, False
         if plan is not None:
             return plan
         equalities = (
-            f"(= {variable_name(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered
+            f"(= {variable_name(p)} {counts.get(p, 0)})"
+            for p in pairs.most
+            if p[0] in ordered_kinds
         )
         encoding.add(f"(not (and true {' '.join(equalities)}))")
     return refuted if is_exhaustive else None
@@ -64,22 +68,22 @@ def count_kind_node_pairs(instance: ProblemInstance) -> int:
 def order_placements(
     instance: ProblemInstance, numbers: Mapping[KindClassPair, int], left: TimeLeft
 ) -> PlacementPlan | None:
-    """Order the placements so that each satisfies affinity and topology spread when it is made.
+    """Order the placements so that each satisfies affinity and topology spread when made.
 
-    Returns None if there is no such order. Kinds that share no rule are ordered independently.
-    Raises ``OutOfTime`` at the deadline.
+    ``numbers`` gives the pods to place for each (kind, node). Returns None if there is no such
+    order. Kinds that share no rule are ordered independently. Raises ``OutOfTime`` at the deadline.
     """
-    joined = {kind: frozenset((kind,)) for kind in instance.kinds}
+    linked_kinds = {kind: frozenset((kind,)) for kind in instance.kinds}
     for rule in instance.rules:
         if isinstance(rule, OrderDependentRule):
-            together = frozenset[int]().union(*(joined[kind] for kind in rule.roles))
-            joined.update(dict.fromkeys(together, together))
-    parts: dict[frozenset[int], dict[KindClassPair, int]] = {}
-    for pair, number in numbers.items():
-        parts.setdefault(joined[pair[0]], {})[pair] = number
+            merged = frozenset[int]().union(*(linked_kinds[kind] for kind in rule.roles))
+            linked_kinds.update(dict.fromkeys(merged, merged))
+    subproblems: dict[frozenset[int], dict[KindClassPair, int]] = {}
+    for pair, count in numbers.items():
+        subproblems.setdefault(linked_kinds[pair[0]], {})[pair] = count
     plan: PlacementPlan = []
-    for part in parts.values():
-        order = _order_dependent_pods(instance, part, left)
+    for subproblem in subproblems.values():
+        order = _order_dependent_pods(instance, subproblem, left)
         if order is None:
             return None
         plan += [(kind, np.array([node]), np.array([pods])) for (kind, node), pods in order]
@@ -87,13 +91,14 @@ def order_placements(
 
 
 def _order_dependent_pods(
-    instance: ProblemInstance, waiting: dict[KindClassPair, int], left: TimeLeft
+    instance: ProblemInstance, waiting: dict[KindClassPair, int], time_left: TimeLeft
 ) -> list[tuple[KindClassPair, int]] | None:
+    """Find a valid order for the ``waiting`` pods by backtracking, or return None."""
     rules = {
         k: [r for r in instance.rules_of[k] if isinstance(r, OrderDependentRule)]
         for k, _ in waiting
     }
-    states = {rule: rule.start() for own in rules.values() for rule in own}
+    states = {rule: rule.start() for kind_rules in rules.values() for rule in kind_rules}
     if not states:
         return list(waiting.items())
 
@@ -111,5 +116,5 @@ def _order_dependent_pods(
                 finally:
                     put(kind, node, -1)
 
-    order = find_move_order(moves, lambda: not any(waiting.values()), left)
+    order = find_move_order(moves, lambda: not any(waiting.values()), time_left)
     return None if order is None else [(pair, 1) for pair in order]

@@ -59,29 +59,46 @@ Constraints = Iterator[NodeRestriction | PlacementRule]
 
 
 class FilterConstraints:
-    """The node restrictions (``bars``) and ``rules`` of each group, and all ``reasons`` in report
-    order.
+    """The constraints that the scheduler's filters put on the pending pod groups.
 
-    The constructor raises ``OutOfTime`` at the deadline.
+    Throughout, ``g`` is the index of a group and ``n`` that of a node.
+
+    - ``groups``: the groups with pods to place, by index.
+    - ``running``: for each group of running pods, the node of each pod.
+    - ``bars``: the node restrictions of each group.
+    - ``rules``: the other constraints of each group.
+    - ``reasons``: the position of each constraint's description in a report.
+
+    The constructor raises ``OutOfTime`` at the deadline ``left``.
     """
 
     def __init__(self, problem: PlacementProblem, left: TimeLeft) -> None:
         self.problem, self.nodes, self.left = problem, NodeMasks(problem), left
         self.groups = {g: group for g, group in enumerate(problem.groups) if group.count}
         self.running: dict[PodGroup, list[int]] = defaultdict(list)
-        for n, room in enumerate(problem.nodes):
-            for pod in room.running:
+        for n, node in enumerate(problem.nodes):
+            for pod in node.running:
                 self.running[pod.group].append(n)
-        self._with: dict[Label | None, list[tuple[int | None, PodGroup]]] = defaultdict(list)
+        # (index, group) by label. Running groups have no index, and the label None lists all
+        # groups.
+        self._groups_by_label: dict[Label | None, list[tuple[int | None, PodGroup]]] = defaultdict(
+            list
+        )
         for g, group in (*self.groups.items(), *((None, each) for each in self.running)):
             for label in (None, *group.labels.items()):
-                self._with[label].append((g, group))
+                self._groups_by_label[label].append((g, group))
         self.bars: list[list[NodeRestriction]] = [[] for _ in problem.groups]
         self.rules: list[list[PlacementRule]] = [[] for _ in problem.groups]
         self.reasons: dict[str, int] = {}
         for plugin in (
-            *(self._access, self._resources, self._ports, self._claims, self._attach_limits),
-            *(self._anti_affinity, self._repelled, self._affinity, self._spread),
+            *(
+                self._node_restrictions,
+                self._resources,
+                self._ports,
+                self._claims,
+                self._attach_limits,
+            ),
+            *(self._anti_affinity, self._running_anti_affinity, self._affinity, self._spread),
         ):
             for constraint in plugin():
                 check_deadline(left)
@@ -95,30 +112,32 @@ class FilterConstraints:
     def _names(self, groups: Iterable[int]) -> str:
         return format_names(list(dict.fromkeys(self.groups[g].name for g in groups)))
 
-    def _selected(
-        self, selector: LabelSelector | None, counts: Callable[[PodGroup], bool]
+    def _matching_pods(
+        self, selector: LabelSelector | None, matches: Callable[[PodGroup], bool]
     ) -> tuple[list[int], Array]:
         """Return the matching pending groups, and the number of matching running pods per node."""
         check_deadline(self.left)
         found = [
             each
             for key in selector_index_labels(selector)
-            for each in self._with[key]
-            if counts(each[1])
+            for each in self._groups_by_label[key]
+            if matches(each[1])
         ]
-        on = [n for g, group in found if g is None for n in self.running[group]]
-        running = np.bincount(np.array(on, np.int64), minlength=len(self.nodes.all))
+        pod_nodes = [n for g, group in found if g is None for n in self.running[group]]
+        running = np.bincount(np.array(pod_nodes, np.int64), minlength=len(self.nodes.all))
         return [g for g, _ in found if g is not None], running
 
-    def _about(self, terms: Sequence[PodAffinityTerm], space: str) -> tuple[list[int], Array]:
-        return self._selected(
+    def _matching_terms(
+        self, terms: Sequence[PodAffinityTerm], space: str
+    ) -> tuple[list[int], Array]:
+        return self._matching_pods(
             terms[0].label_selector,
-            lambda it: all(
-                affinity_term_matches(term, space, it.namespace, it.labels) for term in terms
+            lambda group: all(
+                affinity_term_matches(term, space, group.namespace, group.labels) for term in terms
             ),
         )
 
-    def _access(self) -> Constraints:
+    def _node_restrictions(self) -> Constraints:
         """Translate NodeUnschedulable, TaintToleration, NodeAffinity and NodeName."""
         nodes = self.nodes
         for g, group in self.groups.items():
@@ -157,18 +176,27 @@ class FilterConstraints:
         for g, group in self.groups.items():
             for port in self.problem.ports(group):
                 users[port].append(g)
-        taken = [(p, on) for it, on in self.running.items() if users for p in it.ports]
-        for port, own in users.items():
-            every = [*own, *users.get(HostPort(port.port, port.protocol), ())]
-            reason = f"host port {port.sentence()} of {self._names(every)} allows one pod per node"
-            free = ~self.nodes.mask(n for other, on in taken if port.clashes(other) for n in on)
+        taken = [
+            (p, on_nodes)
+            for running_group, on_nodes in self.running.items()
+            if users
+            for p in running_group.ports
+        ]
+        for port, members in users.items():
+            competing = [*members, *users.get(HostPort(port.port, port.protocol), ())]
+            reason = (
+                f"host port {port.sentence()} of {self._names(competing)} allows one pod per node"
+            )
+            free = ~self.nodes.mask(
+                n for other, on_nodes in taken if port.clashes(other) for n in on_nodes
+            )
             if not free.all():
                 reason += f", and is already in use on {self.nodes.but(free)}"
-            yield CapacityLimit(reason, dict.fromkeys(every, 1), free.astype(np.int64))
+            yield CapacityLimit(reason, dict.fromkeys(competing, 1), free.astype(np.int64))
 
     # -- volumes ----------------------------------------------------------------------------------
 
-    def _users(self) -> dict[ClaimRequirements, list[int]]:
+    def _groups_by_claim(self) -> dict[ClaimRequirements, list[int]]:
         users: dict[ClaimRequirements, list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for claim in group.claims:
@@ -176,28 +204,35 @@ class FilterConstraints:
         return users
 
     def _is_shared(self, claim: ClaimRequirements, users: Iterable[int]) -> bool:
+        """Return whether several pending pods use this one claim, rather than one claim each."""
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
     def _claims(self) -> Constraints:
         """Translate VolumeBinding, VolumeZone and VolumeRestrictions."""
-        nodes, users = self.nodes, self._users()
-        held = {claim for group in self.running for claim in group.claims if not claim.each}
-        for claim, own in users.items():
-            subject = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
+        nodes, users = self.nodes, self._groups_by_claim()
+        in_use = {claim for group in self.running for claim in group.claims if not claim.each}
+        for claim, members in users.items():
+            subject = f"claim {claim.key.removeprefix('default/')} of {self._names(members)}"
             allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
             why = claim.refusal or f"has no volume accessible from {nodes.but(allowed)}"
-            yield from (NodeRestriction(f"{subject} {why}", g, allowed) for g in own)
-            if claim.one_pod and (claim in held or self._is_shared(claim, own)):
+            yield from (NodeRestriction(f"{subject} {why}", g, allowed) for g in members)
+            if claim.one_pod and (claim in in_use or self._is_shared(claim, members)):
                 reason = f"{subject} allows only one pod (ReadWriteOncePod)"
-                reason += ", and a running pod already uses it" if claim in held else ""
+                reason += ", and a running pod already uses it" if claim in in_use else ""
                 cluster = TopologyPartition(np.zeros(len(nodes.all), np.int64), 1)
-                room = np.array([claim not in held, 0], np.int64)
-                yield CapacityLimit(reason, dict.fromkeys(own, 1), room, cluster)
-        unbound = {c: own for c, own in users.items() if c.choices is not None and c not in held}
+                capacity = np.array([claim not in in_use, 0], np.int64)
+                yield CapacityLimit(reason, dict.fromkeys(members, 1), capacity, cluster)
+        unbound = {
+            c: members for c, members in users.items() if c.choices is not None and c not in in_use
+        }
         for choices in dict.fromkeys(claim.choices or () for claim in unbound):
-            among = set(choices)
-            inside = {c: own for c, own in unbound.items() if among.issuperset(c.choices or ())}
-            yield from self._free_volumes(choices, inside)
+            choice_set = set(choices)
+            confined = {
+                c: members
+                for c, members in unbound.items()
+                if choice_set.issuperset(c.choices or ())
+            }
+            yield from self._free_volumes(choices, confined)
 
     def _free_volumes(
         self, volumes: Sequence[UnboundVolume], users: Mapping[ClaimRequirements, list[int]]
@@ -208,180 +243,204 @@ class FilterConstraints:
         or per zone and differ only in size. Otherwise it is too permissive, and the placement
         checker rejects invalid results.
         """
-        of = np.full(len(self.nodes.all), len(volumes))
+        domain_of = np.full(len(self.nodes.all), len(volumes))
         reached = [mask for v in volumes if (mask := self.nodes.reached(v.reach)).any()]
+        # Merge the nodes of each volume with every domain that they overlap.
         for number, mask in enumerate(reached):
-            joined = of[mask]
-            of[mask | np.isin(of, joined[joined < len(volumes)])] = number
-        known = np.unique(of[of < len(volumes)])
-        topology = TopologyPartition(np.searchsorted(known, of), len(known))
-        homes = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
-        room = np.bincount(homes, minlength=topology.size + 1)
-        whose = self._names(g for own in users.values() for g in own)
-        reason = f"the claims of {whose} match {format_count(len(volumes), 'available volume')}"
+            joined = domain_of[mask]
+            domain_of[mask | np.isin(domain_of, joined[joined < len(volumes)])] = number
+        known = np.unique(domain_of[domain_of < len(volumes)])
+        topology = TopologyPartition(np.searchsorted(known, domain_of), len(known))
+        volume_domains = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
+        capacity = np.bincount(volume_domains, minlength=topology.size + 1)
+        group_names = self._names(g for members in users.values() for g in members)
+        reason = (
+            f"the claims of {group_names} match {format_count(len(volumes), 'available volume')}"
+        )
         reason += f": {format_names([volume.name for volume in volumes])}" if volumes else ""
-        yield self._of_volumes(reason, users, room, topology, {})
-        for claim, own in users.items():
-            yield from (NodeRestriction(reason, g, topology.of < topology.size) for g in own)
-            if self._is_shared(claim, own):
-                yield AffinityRule(reason, _build_role_masks(own, own), (topology,), (room * 0,))
+        yield self._volume_limit(reason, users, capacity, topology, {})
+        for claim, members in users.items():
+            yield from (NodeRestriction(reason, g, topology.of < topology.size) for g in members)
+            if self._is_shared(claim, members):
+                # Pods that share an unbound claim must all run in the domain of the volume that it
+                # gets.
+                yield AffinityRule(
+                    reason, _build_role_masks(members, members), (topology,), (capacity * 0,)
+                )
 
     def _attach_limits(self) -> Constraints:
         """Translate NodeVolumeLimits: a volume counts once per node, however many pods use it."""
-        users = self._users()
+        users = self._groups_by_claim()
         for driver in sorted({claim.driver for claim in users}):
-            most = [room.attachable.get(driver, UNLIMITED_PODS) for room in self.problem.nodes]
-            if min(most, default=UNLIMITED_PODS) == UNLIMITED_PODS:
+            free_slots = [
+                node.attachable.get(driver, UNLIMITED_PODS) for node in self.problem.nodes
+            ]
+            if min(free_slots, default=UNLIMITED_PODS) == UNLIMITED_PODS:
                 continue
             attached: dict[ClaimRequirements, list[int]] = defaultdict(list)
-            for group, on in self.running.items():
+            for group, on_nodes in self.running.items():
                 for claim in group.claims:
-                    attached[claim] += on if claim.driver == driver else ()
-            for claim, on in attached.items():
-                for n in on if claim.each else set(on):
-                    most[n] = max(most[n] - 1, 0)
-            limited = [each for each in most if each < UNLIMITED_PODS // 2]
+                    attached[claim] += on_nodes if claim.driver == driver else ()
+            for claim, on_nodes in attached.items():
+                for n in on_nodes if claim.each else set(on_nodes):
+                    free_slots[n] = max(free_slots[n] - 1, 0)
+            limited = [each for each in free_slots if each < UNLIMITED_PODS // 2]
             reason = format_capacity(f"volume attachments of {driver}", limited)
-            own = {claim: groups for claim, groups in users.items() if claim.driver == driver}
-            yield self._of_volumes(reason, own, np.array(most), None, attached)
+            driver_users = {
+                claim: groups for claim, groups in users.items() if claim.driver == driver
+            }
+            yield self._volume_limit(reason, driver_users, np.array(free_slots), None, attached)
 
-    def _of_volumes(
+    def _volume_limit(
         self,
         reason: str,
         users: Mapping[ClaimRequirements, list[int]],
-        room: Array,
+        capacity: Array,
         topology: TopologyPartition | None,
-        paid: Mapping[ClaimRequirements, list[int]],
+        attached: Mapping[ClaimRequirements, list[int]],
     ) -> CapacityLimit:
+        """Return a limit on the number of volumes, in which a shared claim counts only once."""
         roles: Counter[int] = Counter()
         shared = []
-        for claim, own in users.items():
-            is_shared = self._is_shared(claim, own) or (not claim.each and claim in paid)
-            roles.update(dict.fromkeys(own, int(not is_shared)))
+        for claim, members in users.items():
+            is_shared = self._is_shared(claim, members) or (not claim.each and claim in attached)
+            roles.update(dict.fromkeys(members, int(not is_shared)))
             if is_shared:
-                shared.append((frozenset(own), np.isin(np.arange(len(room)), paid.get(claim, []))))
-        return CapacityLimit(reason, roles, room, topology, shared=tuple(shared))
+                shared.append(
+                    (frozenset(members), np.isin(np.arange(len(capacity)), attached.get(claim, [])))
+                )
+        return CapacityLimit(reason, roles, capacity, topology, shared=tuple(shared))
 
     # -- inter-pod affinity and topology spread ---------------------------------------------------
 
     def _anti_affinity(self) -> Constraints:
+        """Translate the required anti-affinity of pending pods (InterPodAffinity)."""
         owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for term in anti_affinity_of(group.spec):
                 owners[term, group.namespace].append(g)
-        for (term, space), own in owners.items():
+        for (term, namespace), members in owners.items():
             topology = self.nodes.topology(term.topology_key)
-            selected, running = self._about((term,), space)
+            selected, running = self._matching_terms((term,), namespace)
             roles, allowed = (
-                _build_role_masks(own, selected),
+                _build_role_masks(members, selected),
                 _nodes_outside_domains(running, topology),
             )
-            both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
-            who = "no two matching pods" if both else "no matching pod"
+            self_matching = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
+            phrase = "no two matching pods" if self_matching else "no matching pod"
             taken, key = np.count_nonzero(topology.sums(running)[:-1]), term.topology_key
-            remark, names = f", with {taken:,} already occupied" if taken else "", self._names(own)
+            remark, names = (
+                f", with {taken:,} already occupied" if taken else "",
+                self._names(members),
+            )
             reason = attach_facts(
-                f"anti-affinity of {names}: {who} in the same {key} "
+                f"anti-affinity of {names}: {phrase} in the same {key} "
                 f"({format_count(topology.size, 'domain')}){remark}",
                 details=TopologyRuleDetails(
-                    "anti-affinity", names, key, topology.size, bool(both), remark
+                    "anti-affinity", names, key, topology.size, bool(self_matching), remark
                 ),
             )
-            yield from (NodeRestriction(reason, g, allowed) for g in own)
-            room = np.append(np.ones(topology.size, np.int64), UNLIMITED_PODS)
+            yield from (NodeRestriction(reason, g, allowed) for g in members)
+            capacity = np.append(np.ones(topology.size, np.int64), UNLIMITED_PODS)
             if topology.is_fine:
-                yield CapacityLimit(reason, both, room[topology.of])
+                yield CapacityLimit(reason, self_matching, capacity[topology.of])
             else:
-                yield CapacityLimit(reason, both, room, topology)
-            if selected and len(both) < len(roles):
+                yield CapacityLimit(reason, self_matching, capacity, topology)
+            if selected and len(self_matching) < len(roles):
                 yield AntiAffinityRule(reason, roles, (topology,))
 
-    def _repelled(self) -> Constraints:
+    def _running_anti_affinity(self) -> Constraints:
         """Translate the anti-affinity of running pods."""
         owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
         for group in self.running:
             for term in anti_affinity_of(group.spec):
                 owners[term, group.namespace].append(group)
-        for (term, space), own in owners.items():
-            if selected := self._about((term,), space)[0]:
-                on = self.nodes.mask(n for group in own for n in self.running[group])
+        for (term, namespace), members in owners.items():
+            if selected := self._matching_terms((term,), namespace)[0]:
+                on_nodes = self.nodes.mask(n for group in members for n in self.running[group])
                 allowed = _nodes_outside_domains(
-                    on.astype(np.int64), self.nodes.topology(term.topology_key)
+                    on_nodes.astype(np.int64), self.nodes.topology(term.topology_key)
                 )
                 reason = (
                     "the anti-affinity of running pods of "
-                    f"{format_names(sorted({g.name for g in own}))} prevents scheduling "
+                    f"{format_names(sorted({g.name for g in members}))} prevents scheduling "
                     f"{self._names(selected)} on {self.nodes.but(allowed)}"
                 )
                 yield from (NodeRestriction(reason, g, allowed) for g in selected)
 
     def _affinity(self) -> Constraints:
+        """Translate the required affinity of pending pods (InterPodAffinity)."""
         owners: dict[tuple[tuple[PodAffinityTerm, ...], str], list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             if terms := self.problem.terms(group):
                 owners[terms, group.namespace].append(g)
-        for (terms, space), own in owners.items():
+        for (terms, namespace), members in owners.items():
             keys = list(dict.fromkeys(term.topology_key for term in terms))
-            rule = TopologyRuleDetails("affinity", self._names(own), " and ".join(keys))
+            rule = TopologyRuleDetails("affinity", self._names(members), " and ".join(keys))
             text = f"affinity of {rule.owners}: requires a matching pod in the same {rule.key}"
             reason = attach_facts(text, details=rule)
-            selected, on = self._about(terms, space)
+            selected, per_node = self._matching_terms(terms, namespace)
             topologies = tuple(map(self.nodes.topology, keys))
-            running = tuple(each.sums(on) for each in topologies)
+            running = tuple(each.sums(per_node) for each in topologies)
             allowed = self.nodes.labelled(keys)
-            has_begun = any(each[:-1].any() for each in running)
-            if not selected or (has_begun and set(selected) <= set(own)):
+            has_match = any(each[:-1].any() for each in running)
+            if not selected or (has_match and set(selected) <= set(members)):
                 for topology in topologies:  # no pod can be the first in a new domain
-                    allowed = allowed & ~_nodes_outside_domains(on, topology)
+                    allowed = allowed & ~_nodes_outside_domains(per_node, topology)
             else:
-                yield AffinityRule(reason, _build_role_masks(own, selected), topologies, running)
-            yield from (NodeRestriction(reason, g, allowed) for g in own)
+                yield AffinityRule(
+                    reason, _build_role_masks(members, selected), topologies, running
+                )
+            yield from (NodeRestriction(reason, g, allowed) for g in members)
 
     def _spread(self) -> Constraints:
+        """Translate PodTopologySpread."""
         owners: dict[tuple[TopologySpreadConstraint, TopologyPartition, Hashable], list[int]] = {}
         for g, group in self.groups.items():
             spreads = self.problem.spreads(group)
             for spread in spreads:
                 check_deadline(self.left)
-                over = self.nodes.labelled(each.topology_key for each in spreads)
+                eligible = self.nodes.labelled(each.topology_key for each in spreads)
                 if spread.node_affinity_policy == "Honor":
-                    over = over & self.nodes.wanted(group.spec)
+                    eligible = eligible & self.nodes.wanted(group.spec)
                 if spread.node_taints_policy == "Honor":
-                    over = over & self.nodes.tolerated(group.spec)
-                same = (group.namespace, *map(group.labels.get, spread.match_label_keys))
-                topology = self.nodes.topology(spread.topology_key, over)
-                owners.setdefault((spread, topology, same), []).append(g)
-        for (spread, topology, _), own in owners.items():
-            yield from self._spread_of(spread, topology, own)
+                    eligible = eligible & self.nodes.tolerated(group.spec)
+                scope = (group.namespace, *map(group.labels.get, spread.match_label_keys))
+                topology = self.nodes.topology(spread.topology_key, eligible)
+                owners.setdefault((spread, topology, scope), []).append(g)
+        for (spread, topology, _), members in owners.items():
+            yield from self._spread_constraints(spread, topology, members)
 
-    def _spread_of(
-        self, spread: TopologySpreadConstraint, over: TopologyPartition, own: list[int]
+    def _spread_constraints(
+        self, spread: TopologySpreadConstraint, topology: TopologyPartition, members: list[int]
     ) -> Constraints:
-        first, few = self.groups[own[0]], over.size < (spread.min_domains or 1)
-        selected, on = self._selected(
+        first, too_few = self.groups[members[0]], topology.size < (spread.min_domains or 1)
+        selected, per_node = self._matching_pods(
             spread.label_selector,
-            lambda it: (
-                not it.stopping and counts_for_spread(spread, it.namespace, it.labels, first)
+            lambda pods: (
+                not pods.stopping and counts_for_spread(spread, pods.namespace, pods.labels, first)
             ),
         )
-        remark = f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
-        names, key, skew = self._names(own), spread.topology_key, spread.max_skew
+        remark = (
+            f", fewer than minDomains {spread.min_domains}" if too_few and topology.size else ""
+        )
+        names, key, skew = self._names(members), spread.topology_key, spread.max_skew
         reason = attach_facts(
             f"topology spread of {names}: maxSkew {skew} over {key}, with "
-            f"{format_count(over.size, 'domain')}{remark}",
+            f"{format_count(topology.size, 'domain')}{remark}",
             FailureReason.SPREAD,
-            details=TopologyRuleDetails("topology spread", names, key, over.size, skew, remark),
+            details=TopologyRuleDetails("topology spread", names, key, topology.size, skew, remark),
         )
         yield SpreadRule(
             reason,
-            _build_role_masks(own, selected),
-            (over,),
-            (over.sums(on),),
+            _build_role_masks(members, selected),
+            (topology,),
+            (topology.sums(per_node),),
             spread.max_skew,
-            few,
+            too_few,
         )
         labelled = self.nodes.labelled((spread.topology_key,))
-        yield from (NodeRestriction(reason, g, labelled) for g in own)
+        yield from (NodeRestriction(reason, g, labelled) for g in members)
 
 
 def _build_role_masks(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
@@ -390,7 +449,5 @@ def _build_role_masks(owners: Iterable[int], selected: Iterable[int]) -> dict[in
 
 
 def _nodes_outside_domains(pods: Array, topology: TopologyPartition) -> Array:
-    """Return the mask of nodes that share no domain with any of ``pods``, given as counts per
-    node.
-    """
+    """Return the mask of nodes whose domain has none of ``pods``, given as counts per node."""
     return np.asarray((topology.sums(pods)[topology.of] == 0) | (topology.of == topology.size))

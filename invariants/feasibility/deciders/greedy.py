@@ -1,4 +1,7 @@
-"""Greedy deciders: place pods kind by kind without backtracking. They never refute.
+"""Greedy placement: places pods kind by kind, without backtracking.
+
+It can find a plan, but never proves that there is none. A *kind* is a set of interchangeable pods,
+and ``left`` returns the remaining seconds.
 
 *Levelling* gives each node a proportional share of each kind, so that all resources run out
 together, which suits many small pods. *Packing* fills the fullest nodes first, which suits large
@@ -30,6 +33,7 @@ from wavetank.invariants.feasibility.deciders.instance import (
 )
 
 MAX_ATTEMPTS = 60
+"""The number of greedy passes after which the squeaky wheel search gives up."""
 
 
 def place_greedily(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
@@ -37,20 +41,20 @@ def place_greedily(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan |
 
     The best partial plan is stored in the instance as a starting point for later deciders.
     """
-    sizes, least = dominant_shares(instance), np.inf
+    sizes, best_size = dominant_shares(instance), np.inf
     for order in _candidate_orders(instance, sizes):
         for levels in (True, False):
-            filling = _GreedyPlacer(instance, np.full(len(order), levels), left)
-            filling.fill(order)
-            unplaced = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
+            placer = _GreedyPlacer(instance, np.full(len(order), levels), left)
+            placer.fill(order)
+            unplaced = [kind for kind in order if placer.waiting[kind] and instance.needed[kind]]
             if not unplaced:
-                return filling.plan
-            instance.keep(filling.plan)
-            size = sum(sizes[kind] * filling.waiting[kind] for kind in unplaced)
-            if size < least and all(
+                return placer.plan
+            instance.keep(placer.plan)
+            size = sum(sizes[kind] * placer.waiting[kind] for kind in unplaced)
+            if size < best_size and all(
                 is_per_node_limit(r) for k in unplaced for r in instance.rules_of[k]
             ):
-                instance.start, least = filling.plan, size
+                instance.start, best_size = placer.plan, size
     return None
 
 
@@ -62,18 +66,19 @@ def place_by_squeaky_wheel(instance: ProblemInstance, left: TimeLeft) -> Placeme
     rng, kinds = np.random.default_rng(0), len(instance.kinds)
     ranks = np.argsort(next(_candidate_orders(instance, dominant_shares(instance)))) / kinds
     for _ in range(MAX_ATTEMPTS):
-        filling = _GreedyPlacer(instance, rng.random(kinds) < rng.random(), left, rng)
-        filling.fill(np.argsort(ranks, kind="stable").tolist())
-        unplaced = np.minimum(filling.waiting, instance.needed) > 0
+        placer = _GreedyPlacer(instance, rng.random(kinds) < rng.random(), left, rng)
+        placer.fill(np.argsort(ranks, kind="stable").tolist())
+        unplaced = np.minimum(placer.waiting, instance.needed) > 0
         if not unplaced.any():
-            return filling.plan
-        instance.keep(filling.plan)
+            return placer.plan
+        instance.keep(placer.plan)
         if all(
             is_per_node_limit(rule)
             for k in np.flatnonzero(unplaced)
             for rule in instance.rules_of[k]
         ):
-            instance.start = max(instance.start or [], filling.plan, key=count_placed_pods)
+            instance.start = max(instance.start or [], placer.plan, key=count_placed_pods)
+        # Lower ranks go first: old ranks fade, unplaced kinds jump forward, and all get some noise.
         ranks = 0.8 * ranks - rng.random(kinds) * (unplaced + 0.2)
     return None
 
@@ -89,9 +94,11 @@ def dominant_shares(instance: ProblemInstance) -> list[float]:
     for limit in instance.limits:
         if limit.resource:
             free = max(int(limit.room.sum()), 1)
-            full = sum(weight * instance.needed[k] for k, weight in limit.roles.items()) / free
+            utilization = (
+                sum(weight * instance.needed[k] for k, weight in limit.roles.items()) / free
+            )
             for kind, weight in limit.roles.items():
-                sizes[kind] = max(sizes[kind], weight / free * full)
+                sizes[kind] = max(sizes[kind], weight / free * utilization)
     return sizes
 
 
@@ -105,6 +112,7 @@ def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iter
             not instance.needed[k],
             not any(isinstance(rule, AffinityRule) for rule in rules[k]),
             any(isinstance(rule, AffinityRule) and rule.roles[k] == OWNS for rule in rules[k]),
+            # Fewest allowed nodes first. The logarithm lets size decide between similar counts.
             round(float(np.log2(instance.allowed[k].sum() + 1))),
         ),
     )
@@ -112,8 +120,10 @@ def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iter
         constrained_first,
         key=lambda k: (not instance.needed[k], all(map(is_per_node_limit, rules[k]))),
     )
-    together = _order_by_affinity(instance, largest_first)
-    affinity_first = dict.fromkeys((*together, *rules_first)) if together else constrained_first
+    affinity_order = _order_by_affinity(instance, largest_first)
+    affinity_first = (
+        dict.fromkeys((*affinity_order, *rules_first)) if affinity_order else constrained_first
+    )
     yield from map(
         list,
         dict.fromkeys(map(tuple, (affinity_first, constrained_first, rules_first, largest_first))),
@@ -121,27 +131,37 @@ def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iter
 
 
 def _order_by_affinity(instance: ProblemInstance, kinds: Sequence[int]) -> list[int]:
-    """Order each kind with required affinity right after its targets, while their nodes have
-    room.
+    """Order each kind with required affinity right after the kinds that it needs.
+
+    That way it is placed while their nodes still have capacity.
     """
-    near = {
+    affinities = {
         k: [r for r in instance.rules_of[k] if isinstance(r, AffinityRule) and r.roles[k] == OWNS]
         for k in kinds
     }
     order: dict[int, None] = {}
-    by_node = {k for k in kinds if any(t.is_fine for r in near[k] for t in r.topologies)}
+    by_node = {k for k in kinds if any(t.is_fine for r in affinities[k] for t in r.topologies)}
     for kind in sorted(kinds, key=lambda k: k not in by_node):
-        if instance.needed[kind] and near[kind]:
-            line = [kind]
-            for each in line:
-                leaders = (k for r in near[each] for k, role in r.roles.items() if role != OWNS)
-                line += [k for k in leaders if k not in order and k not in line]
-            order.update(dict.fromkeys(reversed(line)))
+        if instance.needed[kind] and affinities[kind]:
+            chain = [kind]
+            for each in chain:
+                targets = (
+                    k for r in affinities[each] for k, role in r.roles.items() if role != OWNS
+                )
+                chain += [k for k in targets if k not in order and k not in chain]
+            order.update(dict.fromkeys(reversed(chain)))
     return list(order)
 
 
 class _GreedyPlacer:
-    """One greedy pass, with the ``plan`` so far and the number of ``waiting`` pods of each kind."""
+    """One greedy pass over the pod kinds.
+
+    - ``levels``: for each kind, True to level its pods and False to pack them.
+    - ``rng``: if set, adds noise to the order of the nodes.
+    - ``states``: the counters of each rule.
+    - ``waiting``: the number of unplaced pods of each kind.
+    - ``plan``: the placements so far.
+    """
 
     def __init__(
         self,
@@ -150,26 +170,28 @@ class _GreedyPlacer:
         left: TimeLeft,
         dice: np.random.Generator | None = None,
     ) -> None:
-        self.dice = dice
-        self.instance, self.levels, self.left = instance, levels, left
+        self.rng = dice
+        self.instance, self.levels, self.time_left = instance, levels, left
         self.states = {rule: rule.start() for rule in instance.rules}
         self.waiting = list(instance.counts)
         self.plan: PlacementPlan = []
 
     def fill(self, order: Sequence[int]) -> None:
-        before = -1
-        while before < len(self.plan):
-            before = len(self.plan)
+        """Place the kinds in this order, and repeat until no more pods can be placed."""
+        last_length = -1
+        while last_length < len(self.plan):
+            last_length = len(self.plan)
             for kind in order:
                 if self.waiting[kind]:
-                    check_deadline(self.left)
+                    check_deadline(self.time_left)
                     self._place(kind)
 
     def _place(self, kind: int) -> None:
+        """Place as many waiting pods of one kind as the rules allow."""
         rules, states = self.instance.rules_of[kind], self.states
         fits = self.instance.fits(kind, states)
         headroom = np.full(len(fits), 1e18)
-        stepwise: list[PlacementRule] = []
+        per_pod_rules: list[PlacementRule] = []
         levels, has_anti_affinity = self.levels[kind], False
         for rule in rules:
             role = rule.roles[kind]
@@ -177,20 +199,20 @@ class _GreedyPlacer:
                 fits = fits * rule.admits(states[rule], kind, slice(None))
                 has_anti_affinity = True  # each domain it uses is closed to the other kinds
             elif isinstance(rule, OrderDependentRule):
-                stepwise += [rule] if role & OWNS else []
+                per_pod_rules += [rule] if role & OWNS else []
             elif rule.resource:
                 headroom = np.minimum(headroom, (states[rule][0] / role).astype(float, copy=False))
-            elif rule.topology is not None or any(kind in who for who, _ in rule.shared):
-                stepwise.append(rule)
+            elif rule.topology is not None or any(kind in kinds for kinds, _ in rule.shared):
+                per_pod_rules.append(rule)
         nodes = np.flatnonzero(fits)
-        if stepwise or has_anti_affinity or not levels:
-            score = headroom * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
+        if per_pod_rules or has_anti_affinity or not levels:
+            score = headroom * (1 if self.rng is None else 1 + self.rng.random(len(fits)))
             nodes = nodes[np.argsort(-score[nodes] if levels else score[nodes], kind="stable")]
             for rule in rules:
                 if isinstance(rule, AntiAffinityRule):
                     nodes = _sort_by_domain(nodes, rule, np.add(*states[rule]))
-        if stepwise:
-            nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
+        if per_pod_rules:
+            nodes = np.array(self._place_one_by_one(kind, nodes, fits, per_pod_rules), np.int64)
             counts = np.ones_like(nodes)
         elif levels and not has_anti_affinity:
             counts = _spread_proportionally(self.waiting[kind], fits[nodes], headroom[nodes])
@@ -201,60 +223,65 @@ class _GreedyPlacer:
             self.plan.append((kind, nodes, counts))
             self.waiting[kind] -= int(counts.sum())
             for rule in rules:
-                if rule not in stepwise:
+                if rule not in per_pod_rules:
                     rule.put(states[rule], kind, nodes, counts)
 
-    def _one_by_one(
+    def _place_one_by_one(
         self, kind: int, nodes: Array, fits: Array, rules: list[PlacementRule]
     ) -> list[int]:
-        """Place one pod in each cell in turn. A cell is a set of nodes in the same zone-level
-        domains.
+        """Place one pod in each cell in rotation, and return the node of each pod.
+
+        A cell is a set of nodes in the same zone-level domains.
         """
-        coarse = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
-        fine = [rule for rule in rules if rule not in coarse]
+        zone_rules = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
+        node_rules = [rule for rule in rules if rule not in zone_rules]
         keys = np.zeros_like(nodes)
-        for topology in (each for rule in coarse for each in rule.topologies):
+        for topology in (each for rule in zone_rules for each in rule.topologies):
             keys = keys * (topology.size + 1) + topology.of[nodes]
         firsts = np.sort(np.unique(keys, return_index=True)[1])
         cells = [deque(nodes[keys == key].tolist()) for key in keys[firsts]]
-        found: list[int] = []
-        before = -1
-        while before < len(found):
-            check_deadline(self.left)
-            before = len(found)
+        chosen: list[int] = []
+        last_length = -1
+        while last_length < len(chosen):
+            check_deadline(self.time_left)
+            last_length = len(chosen)
             for cell in cells:
-                if cell and all(rule.admits(self.states[rule], kind, cell[0]) for rule in coarse):
-                    node = self._next_of(cell, kind, fits, fine)
+                if cell and all(
+                    rule.admits(self.states[rule], kind, cell[0]) for rule in zone_rules
+                ):
+                    node = self._take_next_node(cell, kind, fits, node_rules)
                     if node is not None:
-                        found.append(node)
+                        chosen.append(node)
                         for rule in rules:
                             rule.put(self.states[rule], kind, node, 1)
-                        if len(found) == self.waiting[kind]:
-                            return found
-        return found
+                        if len(chosen) == self.waiting[kind]:
+                            return chosen
+        return chosen
 
-    def _next_of(
+    def _take_next_node(
         self, cell: deque[int], kind: int, fits: Array, rules: list[PlacementRule]
     ) -> int | None:
+        """Take a slot on the cell's next node that the rules admit, or return None."""
         for _ in range(len(cell)):
             node = cell.popleft()
-            against = [rule for rule in rules if not rule.admits(self.states[rule], kind, node)]
-            if not against:
+            violated = [rule for rule in rules if not rule.admits(self.states[rule], kind, node)]
+            if not violated:
                 fits[node] -= 1
                 if fits[node]:
                     (cell.append if self.levels[kind] else cell.appendleft)(node)
                 return node
-            if all(isinstance(rule, SpreadRule) for rule in against):
+            # A spread rule may admit this node later, when the other domains have caught up.
+            if all(isinstance(rule, SpreadRule) for rule in violated):
                 cell.append(node)
         return None
 
 
 def _sort_by_domain(nodes: Array, rule: AntiAffinityRule, pods: Array) -> Array:
     """Sort the nodes by domain, starting with those that the rule's pods already occupy."""
-    of = rule.topologies[0].of[nodes]
-    _, first, inverse = np.unique(of, return_index=True, return_inverse=True)
-    costs = (pods[of] == 0) & (of < rule.topologies[0].size)
-    return np.asarray(nodes[np.lexsort((first[inverse], costs))])
+    domains = rule.topologies[0].of[nodes]
+    _, first, inverse = np.unique(domains, return_index=True, return_inverse=True)
+    opens_domain = (pods[domains] == 0) & (domains < rule.topologies[0].size)
+    return np.asarray(nodes[np.lexsort((first[inverse], opens_domain))])
 
 
 def fill_nodes_in_order(pods: int, fits: Array) -> Array:
@@ -262,12 +289,12 @@ def fill_nodes_in_order(pods: int, fits: Array) -> Array:
     return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
 
 
-def _spread_proportionally(pods: int, fits: Array, roomy: Array) -> Array:
+def _spread_proportionally(pods: int, fits: Array, headroom: Array) -> Array:
     """Return proportional pod counts per node. The remainder goes to the nodes with most room."""
-    places = int(fits.sum())
-    if places <= pods:
+    slots = int(fits.sum())
+    if slots <= pods:
         return fits
-    counts: Array = fits * pods // places
-    if rest := pods - int(counts.sum()):
-        counts[np.argpartition(counts - roomy, rest - 1)[:rest]] += 1
+    counts: Array = fits * pods // slots
+    if remainder := pods - int(counts.sum()):
+        counts[np.argpartition(counts - headroom, remainder - 1)[:remainder]] += 1
     return counts

@@ -1,7 +1,10 @@
-"""Input and output of the deciders: pod kinds with counts, under a subset of the constraints.
+"""Input and output of the placement algorithms (*deciders*).
 
-Groups that the selected constraints do not distinguish form one *kind*. Dropping a reason never
-makes a problem harder: a group that need not be placed may still be placed, if that helps another.
+The input is pod kinds with counts, under a subset of the constraints. A *group* is a set of
+identical pods, and groups that the selected constraints do not distinguish form one *kind*. A
+constraint is identified by its *reason*, the text that describes it to the user. Dropping a reason
+never makes a problem harder: a group that need not be placed may still be placed, if that helps
+another.
 """
 
 from __future__ import annotations
@@ -80,19 +83,21 @@ class ProblemInstance:
         for g in present:
             check_deadline(left)
             allowed = filters.nodes.all
-            for bar in filters.bars[g]:
-                if bar.reason in reasons:
-                    allowed = allowed & bar.allowed
-                    self.reasons.add(bar.reason)
+            for restriction in filters.bars[g]:
+                if restriction.reason in reasons:
+                    allowed = allowed & restriction.allowed
+                    self.reasons.add(restriction.reason)
+            # Equal masks become one object, so that id() can stand for a mask.
             allowed = masks.setdefault(allowed.tobytes(), allowed)
             own = [rule for rule in filters.rules[g] if rule in rules]
-            shares = any(
-                g in who for r in own if isinstance(r, CapacityLimit) for who, _ in r.shared
+            has_shared_unit = any(
+                g in members for r in own if isinstance(r, CapacityLimit) for members, _ in r.shared
             )
+            # Groups with the same signature form one kind. A user of a shared unit stays separate.
             signature = (
                 g in required,
                 id(allowed),
-                g if shares else None,
+                g if has_shared_unit else None,
                 *((r, r.roles[g]) for r in own),
             )
             kind = kind_of[g] = kinds.setdefault(signature, len(kinds))
@@ -114,15 +119,13 @@ class ProblemInstance:
                 self.rules_of[kind].append(rule)
 
     def fits(self, kind: int, states: Mapping[PlacementRule, list[Array]] | None = None) -> Array:
-        """Return how many pods of the kind fit on each node, initially or in the given
-        ``states``.
-        """
-        found = self.allowed[kind] * min(self.counts[kind], UNLIMITED_PODS)
+        """Return how many pods of the kind fit on each node, initially or in ``states``."""
+        slots = self.allowed[kind] * min(self.counts[kind], UNLIMITED_PODS)
         for rule in self.rules_of[kind]:
             if isinstance(rule, CapacityLimit) and rule.roles[kind]:
-                room = rule.room if states is None else states[rule][0]
-                found = np.minimum(found, (room // rule.roles[kind])[rule.at(slice(None))])
-        return found.astype(np.int64, copy=False)
+                free = rule.room if states is None else states[rule][0]
+                slots = np.minimum(slots, (free // rule.roles[kind])[rule.at(slice(None))])
+        return slots.astype(np.int64, copy=False)
 
     def keep(self, plan: PlacementPlan) -> None:
         """Store a partial plan if it places more pods than the best so far."""
@@ -135,14 +138,12 @@ def count_placed_pods(plan: PlacementPlan) -> int:
 
 
 def equivalence_classes(features: Iterable[Array], size: int) -> Array:
-    """Return a class index for each of ``size`` items. Items that agree in all features share
-    one.
-    """
-    found = np.zeros(size, np.int64)
+    """Return a class index for each of ``size`` items, shared if all features agree."""
+    classes = np.zeros(size, np.int64)
     for feature in features:
-        numbers = np.unique(feature, return_inverse=True)[1]
-        found = np.unique(found * size + numbers, return_inverse=True)[1]
-    return found
+        codes = np.unique(feature, return_inverse=True)[1]
+        classes = np.unique(classes * size + codes, return_inverse=True)[1]
+    return classes
 
 
 def add_enabling_groups(
@@ -151,15 +152,18 @@ def add_enabling_groups(
     """Return the wanted groups plus those that can enable them by going first, and their rules."""
     present = list(wanted)
     known, rules = set(present), set[PlacementRule]()
+    # The list grows during the loop, so enabling groups are followed transitively.
     for g in present:
         for rule in filters.rules[g]:
-            is_own = isinstance(rule, CapacityLimit) or rule.roles[g] & OWNS
-            if is_own and rule not in rules and rule.reason in reasons:
+            constrains_group = isinstance(rule, CapacityLimit) or rule.roles[g] & OWNS
+            if constrains_group and rule not in rules and rule.reason in reasons:
                 rules.add(rule)
                 if isinstance(rule, OrderDependentRule):
-                    more = [other for other in kinds_with_role(rule, COUNTS) if other not in known]
-                    known.update(more)
-                    present += more
+                    enabling = [
+                        other for other in kinds_with_role(rule, COUNTS) if other not in known
+                    ]
+                    known.update(enabling)
+                    present += enabling
     return present, rules
 
 
@@ -168,5 +172,8 @@ def _reindex_by_kind(
 ) -> PlacementRule:
     if not isinstance(rule, CapacityLimit):
         return evolve(rule, roles=roles)
-    shared = ((frozenset(kind_of[g] for g in who if g in kind_of), at) for who, at in rule.shared)
+    shared = (
+        (frozenset(kind_of[g] for g in members if g in kind_of), in_use)
+        for members, in_use in rule.shared
+    )
     return evolve(rule, roles=roles, shared=tuple(each for each in shared if each[0]))

@@ -1,7 +1,9 @@
-"""Integer programming decider: maximises the placed pods, on a subset of the nodes at a time.
+"""Integer programming: maximises the placed pods, on a subset of the nodes at a time.
 
-It handles pods that the pattern decider cannot move: those with node-level affinity or topology
-spread. It uses the same conditions on the final state as the z3 encoding, and never refutes.
+It handles pods that repacking (``repacking.py``) cannot move: those with node-level affinity or
+topology spread. It uses the same conditions on the final state as the z3 encoding
+(``encoding.py``), and never proves infeasibility. A *kind* is a set of interchangeable pods, and
+``left`` returns the remaining seconds.
 """
 
 from __future__ import annotations
@@ -47,36 +49,47 @@ def solve_integer_program(instance: ProblemInstance, left: TimeLeft) -> Placemen
     """Improve the best plan so far until all pods are placed."""
     if any(limit.room.dtype == object for limit in instance.limits):
         return None
-    rows, rng = (
+    program, rng = (
         _IntegerProgram(PairVariables(instance, np.arange(instance.nodes), left), left),
         np.random.default_rng(0),
     )
-    kinds, nodes = np.array(list(rows.column)).T
+    kinds, nodes = np.array(list(program.column)).T
     placed = np.zeros((len(instance.kinds), instance.nodes), np.int64)
-    for kind, on, counts in instance.best:
-        np.add.at(placed[kind], on, counts)
-    now = placed[kinds, nodes]
+    for kind, plan_nodes, counts in instance.best:
+        np.add.at(placed[kind], plan_nodes, counts)
+    current = placed[kinds, nodes]
     sizes = np.array(dominant_shares(instance)) + 1e-12
+    # The objective: larger pods are worth more, and optional kinds nothing.
     value = (sizes / sizes.max() + 0.1) * np.sign(instance.needed)
     for size in cycle(NEIGHBOURHOOD_SIZES):
-        unplaced = np.bincount(kinds, now, len(value)) < instance.needed
+        unplaced = np.bincount(kinds, current, len(value)) < instance.needed
         if not unplaced.any():
             break
         check_deadline(left)
+        # Kinds that stay unplaced gain 20% in value in each iteration.
         value = value * (1 + 0.2 * unplaced) / value.max()
+        # The open pairs are those that may change: all pairs of a random subset of the nodes.
         is_open = (rng.random(instance.nodes) < size / len(kinds))[nodes]
         if rng.random() < 0.3 and np.count_nonzero(unplaced[kinds]) <= max(NEIGHBOURHOOD_SIZES):
             is_open |= unplaced[kinds]  # topology spread must rise on all nodes together
         with suppress(OutOfTime):
-            found = rows.solved(now, is_open, value[kinds], share_of_deadline(left, 0.4))
-            if found is not None and found @ value[kinds] >= now @ value[kinds]:
-                now = found
-    numbers = {pair: pods for pair, pods in zip(rows.column, now.tolist(), strict=True) if pods}
-    return order_placements(instance, numbers, left)
+            candidate = program.solved(current, is_open, value[kinds], share_of_deadline(left, 0.4))
+            if candidate is not None and candidate @ value[kinds] >= current @ value[kinds]:
+                current = candidate
+    pods_by_pair = {
+        pair: pods for pair, pods in zip(program.column, current.tolist(), strict=True) if pods
+    }
+    return order_placements(instance, pods_by_pair, left)
 
 
 class _IntegerProgram:
-    """Integer "at most" rows, with a ``column`` for each pair, then auxiliary columns for rules."""
+    """An integer program in which every row is an upper bound on a weighted sum.
+
+    - ``column``: the column of each (kind, node) pair. Auxiliary columns for rules follow them.
+    - ``most``: the upper bound of each column.
+    - ``rows``, ``weights``, ``columns``: the sparse matrix, as parallel arrays.
+    - ``bounds``: the upper bound of each row.
+    """
 
     def __init__(self, pairs: PairVariables, left: TimeLeft) -> None:
         self.pairs, self.most = pairs, list(pairs.most.values())
@@ -84,15 +97,15 @@ class _IntegerProgram:
         self._entries: list[tuple[int, int, int]] = []
         self._bounds: list[int] = []
         for own, count in zip(pairs.of_kind, pairs.instance.counts, strict=True):
-            self._add([(1, self.column[pair]) for pair in own], count)
+            self._add_row([(1, self.column[pair]) for pair in own], count)
         for rule in pairs.instance.rules:
             check_deadline(left)
             if isinstance(rule, CapacityLimit):
-                self._limit(rule)
+                self._add_capacity_limit(rule)
             elif isinstance(rule, AntiAffinityRule):
-                self._apart(rule)
+                self._add_anti_affinity(rule)
             elif isinstance(rule, AffinityRule):
-                self._near(rule)
+                self._add_affinity(rule)
             else:
                 self._spread(rule)
         self.rows, self.weights, self.columns = np.array(self._entries, np.int64).T
@@ -100,16 +113,20 @@ class _IntegerProgram:
 
     def solved(self, now: Array, is_open: Array, worth: Array, left: TimeLeft) -> Array | None:
         """Re-optimise the open pairs and return all values, verified in integers, or None."""
-        more = (0, len(self.most) - len(now))
-        values, is_open = np.pad(now * ~is_open, more), np.pad(is_open, more, constant_values=True)
+        padding = (0, len(self.most) - len(now))
+        values, is_open = (
+            np.pad(now * ~is_open, padding),
+            np.pad(is_open, padding, constant_values=True),
+        )
         kept = is_open[self.columns]
-        names, rows = np.unique(self.rows[kept], return_inverse=True)
-        scale = np.maximum(np.abs(self.bounds[names]) / 1e4, 1)
-        upper = self._slack(values)[names] / scale
+        row_ids, rows = np.unique(self.rows[kept], return_inverse=True)
+        # Scale large rows down to a bound of 10,000, to keep the solver numerically stable.
+        scale = np.maximum(np.abs(self.bounds[row_ids]) / 1e4, 1)
+        upper = self._slack(values)[row_ids] / scale
         program = LinearProgram(upper - np.inf, upper, mip_max_nodes=200, mip_rel_gap=1e-3)
         columns = (np.cumsum(is_open) - 1)[self.columns[kept]]
-        costs, most = -np.pad(worth, more)[is_open], np.array(self.most)[is_open]
-        program.add(costs, columns, rows, self.weights[kept] / scale[rows], most)
+        costs, max_values = -np.pad(worth, padding)[is_open], np.array(self.most)[is_open]
+        program.add(costs, columns, rows, self.weights[kept] / scale[rows], max_values)
         found = program.solve_whole(left)
         if found is None:
             return None
@@ -117,11 +134,11 @@ class _IntegerProgram:
         return values[: len(now)] if min(self._slack(values).min(), values.min()) >= 0 else None
 
     def _slack(self, values: Array) -> Array:
-        found = self.bounds.copy()
-        np.subtract.at(found, self.rows, self.weights * values[self.columns])
-        return found
+        slack = self.bounds.copy()
+        np.subtract.at(slack, self.rows, self.weights * values[self.columns])
+        return slack
 
-    def _add(self, terms: LinearTerms, bound: int) -> None:
+    def _add_row(self, terms: LinearTerms, bound: int) -> None:
         self._entries += [(len(self._bounds), weight, column) for weight, column in terms]
         self._bounds.append(bound)
 
@@ -129,57 +146,80 @@ class _IntegerProgram:
         self.most.append(most)
         return len(self.most) - 1
 
-    def _any(self, pods: LinearTerms) -> int:
+    def _add_indicator(self, pods: LinearTerms) -> int:
         """Add a binary column that must be 1 if any of these pods is placed, and return it."""
         column = self._new(1)
-        self._add([*pods, (-sum(self.most[each] for _, each in pods), column)], 0)
+        self._add_row([*pods, (-sum(self.most[each] for _, each in pods), column)], 0)
         return column
 
-    def _pods(
+    def _terms_by_domain(
         self, kinds: Iterable[int], over: TopologyPartition | None, sign: int = 1
     ) -> dict[int, LinearTerms]:
         found = self.pairs.in_domains(kinds, over).items()
-        return {at: [(sign, self.column[pair]) for pair in pairs] for at, pairs in found}
+        return {domain: [(sign, self.column[pair]) for pair in pairs] for domain, pairs in found}
 
-    def _limit(self, rule: CapacityLimit) -> None:
-        users = [(self._pods(sorted(who), rule.topology), paid) for who, paid in rule.shared]
-        for at, (terms, room) in self.pairs.rows(rule):
-            once = [(1, self._any(pods[at])) for pods, paid in users if at in pods and not paid[at]]
-            self._add([(weight, self.column[pair]) for weight, pair in terms] + once, room)
+    def _add_capacity_limit(self, rule: CapacityLimit) -> None:
+        users = [
+            (self._terms_by_domain(sorted(kinds), rule.topology), in_use)
+            for kinds, in_use in rule.shared
+        ]
+        for domain, (terms, capacity) in self.pairs.rows(rule):
+            shared_units = [
+                (1, self._add_indicator(pods[domain]))
+                for pods, in_use in users
+                if domain in pods and not in_use[domain]
+            ]
+            self._add_row(
+                [(weight, self.column[pair]) for weight, pair in terms] + shared_units, capacity
+            )
 
-    def _apart(self, rule: AntiAffinityRule) -> None:
-        (over,) = rule.topologies
+    def _add_anti_affinity(self, rule: AntiAffinityRule) -> None:
+        (topology,) = rule.topologies
         roles = [
-            self._pods(kinds_with_exact_role(rule, role), over)
+            self._terms_by_domain(kinds_with_exact_role(rule, role), topology)
             for role in (OWNS, COUNTS, OWNS | COUNTS)
         ]
-        for at in range(over.size):
-            self._add([(1, self._any(pods[at])) for pods in roles if at in pods], 1)
-
-    def _near(self, rule: AffinityRule) -> None:
-        may_begin = not any(each[:-1].any() for each in rule.running)
-        for over, running in zip(rule.topologies, rule.running, strict=True):
-            others = self._pods(kinds_with_exact_role(rule, COUNTS), over, -1)
-            both = self._pods(
-                kinds_with_exact_role(rule, OWNS | COUNTS) if may_begin else (), over, -1
+        for domain in range(topology.size):
+            self._add_row(
+                [(1, self._add_indicator(pods[domain])) for pods in roles if domain in pods], 1
             )
-            first = {at: self._new(1) for at in both}
-            self._add([(1, column) for column in first.values()], 1)
-            for at, column in first.items():
-                self._add([(1, column), *both[at]], 0)
-                others.setdefault(at, []).append((-1, column))
-            for at, owners in self._pods(kinds_with_role(rule, OWNS), over).items():
-                self._add([(1, self._any(owners)), *others.get(at, ())], running[at])
+
+    def _add_affinity(self, rule: AffinityRule) -> None:
+        has_no_match = not any(each[:-1].any() for each in rule.running)
+        for topology, running in zip(rule.topologies, rule.running, strict=True):
+            others = self._terms_by_domain(kinds_with_exact_role(rule, COUNTS), topology, -1)
+            matching_owners = self._terms_by_domain(
+                kinds_with_exact_role(rule, OWNS | COUNTS) if has_no_match else (), topology, -1
+            )
+            # One binary column per domain: whether the very first matching pod is placed there.
+            is_first = {domain: self._new(1) for domain in matching_owners}
+            self._add_row([(1, column) for column in is_first.values()], 1)
+            for domain, column in is_first.items():
+                self._add_row([(1, column), *matching_owners[domain]], 0)
+                others.setdefault(domain, []).append((-1, column))
+            for domain, owners in self._terms_by_domain(
+                kinds_with_role(rule, OWNS), topology
+            ).items():
+                self._add_row(
+                    [(1, self._add_indicator(owners)), *others.get(domain, ())], running[domain]
+                )
 
     def _spread(self, rule: SpreadRule) -> None:
-        (over,), (running,) = rule.topologies, rule.running
-        at_first = 0 if rule.few else int(running[:-1].min())
-        least = self._new(0 if rule.few else at_first + sum(self.pairs.instance.counts))
-        every = self._pods(kinds_with_role(rule, COUNTS), over, -1)
-        both = self._pods(kinds_with_exact_role(rule, OWNS | COUNTS), over)
-        for at in range(over.size):
-            self._add([(1, least), *every.get(at, ())], running[at])
-        for at, owners in self._pods(kinds_with_role(rule, OWNS), over).items():
-            excess = max(running[at] - at_first - rule.skew, 0)  # allowed if no owner is placed
-            comes = [(excess, self._any(owners))] if excess else []
-            self._add([*both.get(at, ()), (-1, least), *comes], rule.skew + excess - running[at])
+        (topology,), (running,) = rule.topologies, rule.running
+        initial_min = 0 if rule.few else int(running[:-1].min())
+        minimum = self._new(0 if rule.few else initial_min + sum(self.pairs.instance.counts))
+        matching = self._terms_by_domain(kinds_with_role(rule, COUNTS), topology, -1)
+        matching_owners = self._terms_by_domain(
+            kinds_with_exact_role(rule, OWNS | COUNTS), topology
+        )
+        for domain in range(topology.size):
+            self._add_row([(1, minimum), *matching.get(domain, ())], running[domain])
+        for domain, owners in self._terms_by_domain(kinds_with_role(rule, OWNS), topology).items():
+            excess = max(
+                running[domain] - initial_min - rule.skew, 0
+            )  # allowed if no owner is placed
+            if_placed = [(excess, self._add_indicator(owners))] if excess else []
+            self._add_row(
+                [*matching_owners.get(domain, ()), (-1, minimum), *if_placed],
+                rule.skew + excess - running[domain],
+            )

@@ -32,16 +32,16 @@ class NodeMasks:
         self._reached: dict[VolumeAffinity, Array] = {(): self.all}
         self._by_value: dict[str | None, dict[str | None, list[int]]] = {}
         tainted: dict[Taint, list[int]] = defaultdict(list)
-        for n, room in enumerate(problem.nodes):
-            for taint in taints_of(room.node):
+        for n, info in enumerate(problem.nodes):
+            for taint in taints_of(info.node):
                 tainted[Taint(taint.key, taint.value, taint.effect)].append(n)
         self._untainted = {taint: ~self.mask(nodes) for taint, nodes in tainted.items()}
 
     def mask(self, nodes: Iterable[int]) -> Array:
         """Return the mask of these node indexes."""
-        found = ~self.all
-        found[list(nodes)] = True
-        return found
+        matching = ~self.all
+        matching[list(nodes)] = True
+        return matching
 
     def but(self, allowed: Array) -> str:
         """Format the names of the nodes that are not in ``allowed``."""
@@ -53,30 +53,34 @@ class NodeMasks:
         cache_key = key, among.tobytes()
         if cache_key not in self._topologies:
             pairs = zip(self.problem.nodes, among.tolist(), strict=True)
-            values = [topology_domain(room.node, key) if counts else None for room, counts in pairs]
-            known = dict.fromkeys(value for value in values if value is not None)
-            number: dict[str | None, int] = {value: d for d, value in enumerate(known)}
-            of = np.array([number.get(value, len(number)) for value in values], np.int64)
-            self._topologies[cache_key] = TopologyPartition(of, len(number))
+            values = [
+                topology_domain(info.node, key) if is_included else None
+                for info, is_included in pairs
+            ]
+            distinct = dict.fromkeys(value for value in values if value is not None)
+            index_of: dict[str | None, int] = {value: d for d, value in enumerate(distinct)}
+            domains = np.array([index_of.get(value, len(index_of)) for value in values], np.int64)
+            self._topologies[cache_key] = TopologyPartition(domains, len(index_of))
         return self._topologies[cache_key]
 
     def labelled(self, keys: Iterable[str]) -> Array:
         """Return the nodes that have all of these labels."""
-        found = self.all
+        matching = self.all
         for topology in map(self.topology, keys):
-            found = found & (topology.of < topology.size)
-        return found
+            matching = matching & (topology.of < topology.size)
+        return matching
 
     def untolerated(self, spec: PodSpec) -> list[tuple[Taint, Array]]:
         """Return each taint that the pod does not tolerate, with the nodes that lack it."""
         pairs = self._untainted.items()
+        # `pair[:1]` is a tuple of just the taint.
         return [pair for pair in pairs if find_untolerated_taint(pair[:1], spec.tolerations)]
 
     def tolerated(self, spec: PodSpec) -> Array:
         """Return the nodes whose taints the pod tolerates, ignoring ``spec.unschedulable``."""
         tolerations = spec.tolerations
         if tolerations not in self._tolerated:
-            taints = (room.node.spec.taints for room in self.problem.nodes)
+            taints = (info.node.spec.taints for info in self.problem.nodes)
             self._tolerated[tolerations] = np.array(
                 [not find_untolerated_taint(t, tolerations) for t in taints], bool
             )
@@ -85,29 +89,30 @@ class NodeMasks:
     def wanted(self, spec: PodSpec) -> Array:
         """Return the nodes that match the pod's nodeSelector and required node affinity."""
         labels = tuple(Requirement(k, "In", (v,)) for k, v in spec.node_selector.items())
-        both = ((NodeSelectorTerm(labels),) if labels else None, node_affinity_terms(spec))
-        return self.reached(tuple(each for each in both if each is not None))
+        term_lists = ((NodeSelectorTerm(labels),) if labels else None, node_affinity_terms(spec))
+        return self.reached(tuple(each for each in term_lists if each is not None))
 
     def reached(self, reach: VolumeAffinity) -> Array:
         """Return the nodes that match at least one term of every tuple in ``reach``."""
         if reach not in self._reached:
-            found = self.all
+            matching = self.all
             for terms in reach:
-                found = found & np.any([~self.all, *map(self._matching, terms)], axis=0)
-            self._reached[reach] = found
+                matching = matching & np.any([~self.all, *map(self._match_term, terms)], axis=0)
+            self._reached[reach] = matching
         return self._reached[reach]
 
-    def _matching(self, term: NodeSelectorTerm) -> Array:
-        masks = [self._meeting(each, each.key) for each in term.match_expressions]
-        masks += [self._meeting(each, None) for each in term.match_fields]
+    def _match_term(self, term: NodeSelectorTerm) -> Array:
+        masks = [self._match_requirement(each, each.key) for each in term.match_expressions]
+        masks += [self._match_requirement(each, None) for each in term.match_fields]
+        # As in Kubernetes, an empty term matches no node.
         return np.asarray(np.all(masks, axis=0)) if masks else ~self.all
 
-    def _meeting(self, requirement: Requirement, key: str | None) -> Array:
+    def _match_requirement(self, requirement: Requirement, key: str | None) -> Array:
         """Return the nodes whose label ``key`` (or name, if it is None) meets the requirement."""
         if key not in self._by_value:
             self._by_value[key] = defaultdict(list)
-            for n, room in enumerate(self.problem.nodes):
-                value = room.name if key is None else room.node.metadata.labels.get(key)
+            for n, info in enumerate(self.problem.nodes):
+                value = info.name if key is None else info.node.metadata.labels.get(key)
                 self._by_value[key][value].append(n)
         by_value, selector = self._by_value[key], LabelSelector(match_expressions=(requirement,))
         return self.mask(

@@ -24,24 +24,27 @@ _EXEMPT_KINDS = ("IPAddress", "RangeAllocation", *_WEBHOOK_CONFIG_KINDS)
 """Kinds that bypass webhooks: the API server's internal objects and webhook configurations."""
 
 _BEHAVIOUR_ANNOTATION_PREFIX = "webhook.wavetank/"
+"""Prefix of the annotation that scripts a simulated webhook. Its name follows."""
+
 _WEBHOOK_SELECTOR_FIELDS = ("namespaceSelector", "objectSelector", "matchConditions")
 
 
 def _always_denying_webhooks(plane: ControlPlane) -> Iterator[tuple[str, Any]]:
     """Yield (name, webhook) for each webhook that denies everything and is in all watch caches."""
     for kind in _WEBHOOK_CONFIG_KINDS:
-        known = list(watch_cache_contents(plane, kind).values())
-        for key, cached in (known[0] if known else {}).items():
-            if any(other.get(key) != cached for other in known):
+        caches = list(watch_cache_contents(plane, kind).values())
+        for key, cached in (caches[0] if caches else {}).items():
+            if any(other.get(key) != cached for other in caches):
                 continue
             annotations = cached.obj.metadata.annotations
             for hook in cached.obj.rest.get("webhooks") or ():
-                words = (
+                behaviour = (
                     annotations.get(f"{_BEHAVIOUR_ANNOTATION_PREFIX}{hook.get('name')}", "")
                     .split(":")[0]
                     .split()
                 )
-                if words == ["deny"] and not any(
+                # Only an unconditional denial counts, from a webhook without selectors.
+                if behaviour == ["deny"] and not any(
                     hook.get(each) for each in _WEBHOOK_SELECTOR_FIELDS
                 ):
                     yield hook["name"], hook
@@ -49,14 +52,14 @@ def _always_denying_webhooks(plane: ControlPlane) -> Iterator[tuple[str, Any]]:
 
 def _rule_matches_create(rule: Any, kind: str) -> bool:
     """Return whether a webhook rule matches the creation of an object of this kind."""
-    row = kind_by_name(kind)
+    kind_info = kind_by_name(kind)
     attributes = (
         ("operations", "CREATE"),
-        ("apiGroups", row.group),
-        ("apiVersions", row.version),
-        ("resources", row.plural),
+        ("apiGroups", kind_info.group),
+        ("apiVersions", kind_info.version),
+        ("resources", kind_info.plural),
     )
-    matches = all({word, "*"} & set(rule.get(field) or ()) for field, word in attributes)
+    matches = all({value, "*"} & set(rule.get(field) or ()) for field, value in attributes)
     return matches and rule.get("scope") in (None, "*")
 
 

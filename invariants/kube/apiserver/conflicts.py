@@ -25,7 +25,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 WriteCountsByRequest = FrozenMap[tuple[str, int], int]
-"""A count for each request in flight, by its process and the number of its program."""
+"""A count for each request in flight, by process name and the sending program's number."""
 
 
 def _has_precondition(request: Any) -> bool:
@@ -52,15 +52,16 @@ def _has_precondition(request: Any) -> bool:
 def concurrent_quota_writes(
     writes: WriteCountsByRequest,
     before: ControlPlane,
-    seen: ApiEvent | Answered,
+    observation: ApiEvent | Answered,
     after: ControlPlane,
 ) -> WriteCountsByRequest:
     """The number of writes to ResourceQuotas during the handling of each request."""
-    if isinstance(seen, Answered):
-        if not writes or seen.response.code == 409:
+    if isinstance(observation, Answered):
+        # After a conflict the count is kept, because the invariant reads it in this step.
+        if not writes or observation.response.code == 409:
             return writes
         return FrozenMap({key: n for key, n in writes.items() if is_request_pending(after, *key)})
-    if seen.kind != ResourceQuota.kind:
+    if observation.kind != ResourceQuota.kind:
         return writes
     handled = handled_request_ids(before)
     return writes.update({key: writes.get(key, 0) + 1 for key in handled})
@@ -84,10 +85,10 @@ def unconditional_write_never_conflicts(
 
     Quota admission may give up after it has lost a race for a ResourceQuota.
     """
-    for seen, races in unconditional_conflicts(observed, writes):
-        if not races:
+    for answered, quota_writes in unconditional_conflicts(observed, writes):
+        if not quota_writes:
             yield (
-                f"{seen.sentence()}, although the request has no precondition; the API server "
+                f"{answered.sentence()}, although the request has no precondition; the API server "
                 "must retry a failed compare-and-swap"
             )
 
@@ -96,11 +97,14 @@ def unconditional_conflicts(
     observed: tuple[Answered, ...], writes: WriteCountsByRequest
 ) -> Iterator[tuple[Answered, int]]:
     """Yield each conflict of a request without a precondition, and its concurrent quota writes."""
-    for seen in observed:
-        response = seen.response
+    for answered in observed:
+        response = answered.response
         is_conflict = response.code == 409 and response.reason == "Conflict"
-        if is_conflict and not _has_precondition(seen.request):
-            yield seen, max((n for key, n in writes.items() if key[0] == seen.process), default=0)
+        if is_conflict and not _has_precondition(answered.request):
+            yield (
+                answered,
+                max((n for key, n in writes.items() if key[0] == answered.process), default=0),
+            )
 
 
 @sometimes(
@@ -113,9 +117,9 @@ def apiserver_write_races_with_concurrent_update(plane: ControlPlane) -> bool:
     """A handler is about to write a key that another request has changed since its read."""
     for server in plane.servers.values():
         for handling in server.handling.values():
-            pending = handling.waiting.asked
-            for compare in pending.compares if isinstance(pending, Txn) else ():
-                found = plane.store.get(compare.key)
-                if compare.value != (0 if found is None else found.mod_revision):
+            etcd_request = handling.waiting.asked
+            for compare in etcd_request.compares if isinstance(etcd_request, Txn) else ():
+                current = plane.store.get(compare.key)
+                if compare.value != (0 if current is None else current.mod_revision):
                     return True
     return False

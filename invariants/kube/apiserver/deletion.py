@@ -57,11 +57,12 @@ def no_finalizer_added_to_terminating_object(
 
     The ``orphan`` and ``foregroundDeletion`` finalizers are exempt.
     """
-    for event, was, now in updated_objects(observed):
-        new = set(now.metadata.finalizers) - set(was.metadata.finalizers)
-        if was.metadata.deletion_timestamp is not None and new - set(_PROPAGATION_FINALIZERS):
+    for event, old, updated in updated_objects(observed):
+        added = set(updated.metadata.finalizers) - set(old.metadata.finalizers)
+        if old.metadata.deletion_timestamp is not None and added - set(_PROPAGATION_FINALIZERS):
             yield (
-                f"finalizer {', '.join(sorted(new))} was added to {event.kind} {event.key}, which "
+                f"finalizer {', '.join(sorted(added))} was "
+                f"added to {event.kind} {event.key}, which "
                 "is already being deleted"
             )
 
@@ -81,13 +82,13 @@ def finalizers_block_object_removal(
     """
     for event in observed:
         if event.verb == "deleted" and isinstance(event.request, Delete):
-            left = [
+            remaining = [
                 name
                 for name in event.obj.metadata.finalizers
                 if name not in _PROPAGATION_FINALIZERS
             ]
-            if left:
-                yield f"{event.sentence()}, although it still has finalizer {', '.join(left)}"
+            if remaining:
+                yield f"{event.sentence()}, although it still has finalizer {', '.join(remaining)}"
 
 
 @transition(
@@ -122,17 +123,19 @@ def pod_removed_only_if_terminal_or_zero_grace(
     sees=(ApiEvent,),
     only=Only(requests=(Delete, Bind)),
 )
-def uid_precondition_is_enforced(nothing: None, seen: Observation) -> Generator[str, None, None]:
+def uid_precondition_is_enforced(no_state: None, event: Observation) -> Generator[str, None, None]:
     """A deletion or binding with a UID precondition never affects an object with another UID."""
-    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
-        uid = seen.request.uid
-        is_same_object = seen.request.kind == seen.kind and seen.request.key == seen.key
-        if is_same_object and uid is not None and uid != seen.uid:
+    if isinstance(event, ApiEvent) and isinstance(event.request, Delete):
+        uid = event.request.uid
+        is_same_object = event.request.kind == event.kind and event.request.key == event.key
+        if is_same_object and uid is not None and uid != event.uid:
             yield (
-                f"{seen.sentence()}, but its UID is {seen.uid} and the delete precondition "
+                f"{event.sentence()}, but its UID is {event.uid} and the delete precondition "
                 f"requires UID {uid}"
             )
-    elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
-        uid = seen.request.uid
-        if uid not in (None, seen.uid):
-            yield f"{seen.sentence()}, but its UID is {seen.uid} and the binding requires UID {uid}"
+    elif isinstance(event, ApiEvent) and isinstance(event.request, Bind):
+        uid = event.request.uid
+        if uid not in (None, event.uid):
+            yield (
+                f"{event.sentence()}, but its UID is {event.uid} and the binding requires UID {uid}"
+            )

@@ -30,22 +30,24 @@ def stored_object_changes_only_by_write(
     before: Store, action: Action, after: Store
 ) -> Iterator[str]:
     """A stored object stays unchanged until it is updated or deleted."""
+    # Objects can change without a write only if the history was replaced, as by a restore.
     if _continues_history(after, before):
         return
     changed = {event.key for event in after.events_after(before.revision)}
     for key, kv in before.keys.items():
-        now = after.get(key)
-        if key in changed or (now is not None and now.mod_revision == kv.mod_revision):
+        current = after.get(key)
+        if key in changed or (current is not None and current.mod_revision == kv.mod_revision):
             continue
         description = f"{kv.value.kind} {key_of(kv.value)} ({kv.value.metadata.uid})"
-        if now is None:
+        if current is None:
             yield (
                 f"{description}, last at resourceVersion {kv.mod_revision}, disappeared from etcd "
                 "without being deleted"
             )
         else:
             yield (
-                f"{description} went from resourceVersion {kv.mod_revision} to {now.mod_revision} "
+                f"{description} went from resourceVersion "
+                f"{kv.mod_revision} to {current.mod_revision} "
                 "without being updated"
             )
 
@@ -79,8 +81,8 @@ def acknowledged_create_is_durable(
             continue
         obj, version = response.obj, response.resource_version
         key, uid = store_key(obj.kind, key_of(obj)), obj.metadata.uid
-        found = store.get(key)
-        if (found is not None and found.value.metadata.uid == uid) or (
+        stored_kv = store.get(key)
+        if (stored_kv is not None and stored_kv.value.metadata.uid == uid) or (
             version < store.compact_revision
         ):
             continue

@@ -66,6 +66,8 @@ def _is_suspended_or_resumed(event: ApiEvent) -> bool:
 
 
 def _growing_indexes_rule(name: str) -> FieldRules:
+    """Return the rule that a Job's set of indexes only grows, unless it is scaled down."""
+
     def was_scaled_down(event: ApiEvent) -> bool:
         old, new = (parse_indexes(get_api_field(e.status, name)) for e in (event.before, event.obj))
         return min(old - new) >= (event.obj.spec.completions or 0)
@@ -85,6 +87,11 @@ _OBSERVED_GENERATION_RULE = (
         lambda event: event.before.status.observed_generation > event.before.metadata.generation
     )
 )
+"""observedGeneration never decreases, unless it was ahead of the generation.
+
+That happens when a retry writes the status of a deleted object to a new one of the same name.
+"""
+
 _WORKLOAD_STATUS_RULES: FieldRules = {
     "observedGeneration": _OBSERVED_GENERATION_RULE,
     "collisionCount": NEVER_DECREASES,
@@ -122,6 +129,7 @@ STATUS_FIELD_RULES: Mapping[str, FieldRules] = {
     of=tuple(STATUS_FIELD_RULES),
     only=Only(verbs=("updated",)),
     ghosts=(pods_restartable_from_stale_status,),
+    # Not reported for a pod that a user or the pod garbage collector made terminal.
     unless=pod_terminated_without_its_kubelet,
 )
 def monotonic_status_fields_never_regress(
@@ -129,7 +137,7 @@ def monotonic_status_fields_never_regress(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    forgotten: frozenset[str],
+    restartable_uids: frozenset[str],
 ) -> Iterator[str]:
     """No component changes a status field that is set once, or takes back one that only advances.
 
@@ -141,11 +149,12 @@ def monotonic_status_fields_never_regress(
         if event.before.status is event.obj.status or not is_built_in_process(event.by):
             continue
         for message in forbidden_changes(event, {"status": STATUS_FIELD_RULES[event.kind]}):
-            if event.uid not in forgotten and not _may_predate_stored_status(after, event):
+            if event.uid not in restartable_uids and not _may_predate_stored_status(after, event):
                 yield with_subject(event.uid, message)
 
 
 def _may_predate_stored_status(plane: ControlPlane, event: ApiEvent) -> bool:
+    """Return whether the writer may have computed this status before the stored one."""
     if event.kind == "Pod":
         is_mirror = "kubernetes.io/config.mirror" in event.obj.metadata.annotations
         has_restarted = was_fault_injected(plane, "crash node", "crash process")

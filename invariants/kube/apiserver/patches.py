@@ -42,24 +42,25 @@ _RESOURCE_STATUS_FIELDS = (
 """Fields of a pod's status in which the model lists its resources only from the first resize on."""
 
 
-def _merge_patch_paths(body: Any, at: FieldPath = ()) -> Iterator[FieldPath]:
+def _merge_patch_paths(body: Any, prefix: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the fields that a merge patch, strategic merge patch or apply configuration names."""
     if not isinstance(body, Mapping) or "$patch" in body or "$retainKeys" in body:
-        yield at
+        yield prefix
         return
     for key, value in body.items():
+        # A directive such as $setElementOrder/containers names the field after its slash.
         yield from _merge_patch_paths(
-            value, (*at, key.partition("/")[2] if key[:1] == "$" else key)
+            value, (*prefix, key.partition("/")[2] if key[:1] == "$" else key)
         )
 
 
-def _managed_field_paths(tree: Mapping[str, Any], at: FieldPath = ()) -> Iterator[FieldPath]:
+def _managed_field_paths(tree: Mapping[str, Any], prefix: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the fields in the ``fieldsV1`` of a ``managedFields`` entry."""
     fields = [key for key in tree if key.startswith("f:")]
     if not fields or "." in tree:
-        yield at
+        yield prefix
     for key in fields:
-        yield from _managed_field_paths(tree[key], (*at, key.removeprefix("f:")))
+        yield from _managed_field_paths(tree[key], (*prefix, key.removeprefix("f:")))
 
 
 def _patchable_paths(request: Patch, before: Any) -> Iterator[FieldPath]:
@@ -67,14 +68,18 @@ def _patchable_paths(request: Patch, before: Any) -> Iterator[FieldPath]:
     if request.subresource == "scale":
         yield ("spec", "replicas") if hasattr(before.spec, "replicas") else ("spec",)
     elif request.type == "json":
-        for each in request.body:
-            pointers = (each["path"], *((each["from"],) if each["op"] == "move" else ()))
-            for pointer in () if each["op"] == "test" else pointers:
+        for operation in request.body:
+            pointers = (
+                operation["path"],
+                *((operation["from"],) if operation["op"] == "move" else ()),
+            )
+            for pointer in () if operation["op"] == "test" else pointers:
+                # A JSON pointer escapes a slash as ~1 and a tilde as ~0 (RFC 6901).
                 yield tuple(p.replace("~1", "/").replace("~0", "~") for p in pointer.split("/")[1:])
     else:
         yield from _merge_patch_paths(request.body)
     if request.subresource == "resize":
-        yield from (("status", each) for each in _RESOURCE_STATUS_FIELDS)
+        yield from (("status", operation) for operation in _RESOURCE_STATUS_FIELDS)
     if request.type == "apply":  # it removes the fields that its manager no longer applies
         for entry in before.metadata.rest.get("managedFields") or ():
             if (entry.get("manager"), entry.get("operation")) == (request.manager, "Apply"):
@@ -98,16 +103,18 @@ def _is_pruned_by_apply(request: Patch, before: Any, path: FieldPath, new: Any) 
     return owners == {request.manager} and not is_applied
 
 
-def _changed_paths(old: Any, new: Any, at: FieldPath = ()) -> Iterator[tuple[FieldPath, Any, Any]]:
+def _changed_paths(
+    old: Any, new: Any, prefix: FieldPath = ()
+) -> Iterator[tuple[FieldPath, Any, Any]]:
     """Yield (field, old value, new value) for each difference. An absent value is None."""
     if old == new:
         return
     if isinstance(old, dict | None) and isinstance(new, dict | None):
         old, new = old or {}, new or {}
         for key in sorted({*old, *new}):
-            yield from _changed_paths(old.get(key), new.get(key), (*at, key))
+            yield from _changed_paths(old.get(key), new.get(key), (*prefix, key))
     else:
-        yield at, old, new
+        yield prefix, old, new
 
 
 def _is_explained_by_defaulting(kind: str, path: FieldPath, old: Any, new: Any) -> bool:
@@ -168,15 +175,16 @@ def patch_changes_only_named_fields(
             continue
         if event.verb != "updated" or _may_have_mutating_webhook(before):
             continue
-        named = [*_patchable_paths(request, event.before), *_SERVER_SET_PATHS]
+        named_paths = [*_patchable_paths(request, event.before), *_SERVER_SET_PATHS]
         if event.kind == "Service" and any(
-            ("spec", each) in named for each in _SERVICE_MODE_FIELDS
+            ("spec", each) in named_paths for each in _SERVICE_MODE_FIELDS
         ):
-            named.append(("spec",))
+            named_paths.append(("spec",))
         if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
-            named += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
+            named_paths += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
         for path, old, new in _changed_paths(encode_object(event.before), encode_object(event.obj)):
-            is_named = any(path[: len(each)] == each[: len(path)] for each in named)
+            # True if either path is a prefix of the other.
+            is_named = any(path[: len(each)] == each[: len(path)] for each in named_paths)
             is_explained = is_named or _is_explained_by_defaulting(event.kind, path, old, new)
             if (
                 not is_explained
@@ -201,20 +209,25 @@ def patch_applies_labels_and_annotations(
     The API server may restore the labels of a Job or Namespace. JSON patches, subresources and
     clusters with a mutating admission webhook are exempt.
     """
-    for seen in observed:
-        request = seen.request
+    for answered in observed:
+        request = answered.request
         if not isinstance(request, Patch) or request.type == "json" or request.subresource:
             continue
-        if not seen.response.ok or _may_have_mutating_webhook(before):
+        if not answered.response.ok or _may_have_mutating_webhook(before):
             continue
         metadata = request.body.get("metadata") or {}
-        for part in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:
-            wanted, found = metadata.get(part) or {}, getattr(seen.response.obj.metadata, part)
+        # For a Job or Namespace, only the annotations are checked.
+        for field in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:
+            wanted, actual = (
+                metadata.get(field) or {},
+                getattr(answered.response.obj.metadata, field),
+            )
             for key in () if "$patch" in wanted else wanted:
                 if request.type == "apply" and key.endswith("/last-applied-configuration"):
                     continue  # the server keeps it up to date for kubectl
-                if found.get(key) != wanted[key] and (wanted[key] or request.type != "apply"):
+                if actual.get(key) != wanted[key] and (wanted[key] or request.type != "apply"):
                     yield (
-                        f"{seen.sentence()}, but metadata.{part}.{key} is {found.get(key)!r:.80}; "
+                        f"{answered.sentence()}, but "
+                        f"metadata.{field}.{key} is {actual.get(key)!r:.80}; "
                         f"the patch set it to {wanted[key]!r:.80}"
                     )

@@ -43,11 +43,11 @@ def terminating_pod_is_never_bound(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A pod that is being deleted is not bound to a node."""
-    for event, was, now in updated_objects(observed):
-        is_late = was.metadata.deletion_timestamp is not None
-        if isinstance(now, Pod) and is_late and was.spec.node_name != now.spec.node_name:
+    for event, old, new in updated_objects(observed):
+        was_terminating = old.metadata.deletion_timestamp is not None
+        if isinstance(new, Pod) and was_terminating and old.spec.node_name != new.spec.node_name:
             yield (
-                f"pod {event.key} was bound to node {now.spec.node_name} while it was being deleted"
+                f"pod {event.key} was bound to node {new.spec.node_name} while it was being deleted"
             )
 
 
@@ -56,9 +56,9 @@ def pod_with_scheduling_gates_is_never_bound(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A pod that has scheduling gates is not bound to a node."""
-    for event, _, now in updated_objects(observed):
-        if isinstance(now, Pod) and now.spec.node_name and now.spec.rest.get("schedulingGates"):
+    for event, _, new in updated_objects(observed):
+        if isinstance(new, Pod) and new.spec.node_name and new.spec.rest.get("schedulingGates"):
             yield (
-                f"pod {event.key} was bound to node {now.spec.node_name}, although it has "
+                f"pod {event.key} was bound to node {new.spec.node_name}, although it has "
                 "schedulingGates"
             )

@@ -46,23 +46,23 @@ def pod_resize_is_stored_in_spec(
 
     JSON patches and clusters with a mutating admission webhook are exempt.
     """
-    for seen in observed:
-        request = seen.request
+    for answered in observed:
+        request = answered.request
         if not isinstance(request, Patch) or request.subresource != "resize":
             continue
         is_exempt = request.type == "json" or before.objects(MutatingWebhookConfiguration.kind)
-        if is_exempt or not seen.response.ok:
+        if is_exempt or not answered.response.ok:
             continue
-        parts = _patched_resources(request.body.get("spec") or {}, seen.response.obj.spec)
-        for part, wanted, found in parts:
+        parts = _patched_resources(request.body.get("spec") or {}, answered.response.obj.spec)
+        for description, wanted, actual in parts:
             for field in ("requests", "limits"):
                 amounts = (wanted or {}).get(field) or {}
                 for name in (each for each in ("cpu", "memory") if amounts.get(each)):
-                    if getattr(found, field).get(name) != parse_resource_quantity(
+                    if getattr(actual, field).get(name) != parse_resource_quantity(
                         name, str(amounts[name])
                     ):
                         yield (
-                            f"{seen.sentence()}, but {part} does not have "
+                            f"{answered.sentence()}, but {description} does not have "
                             f"{field}.{name}={amounts[name]}"
                         )
 
@@ -77,14 +77,16 @@ def pod_downsize_keeps_allocation_until_kubelet_acts(
 
     Otherwise the scheduler and quotas would give away capacity that the pod still holds.
     """
-    for seen in observed:
-        is_resize = isinstance(seen.request, Patch) and seen.request.subresource == "resize"
-        if not is_resize or seen.kind != Pod.kind or seen.verb != "updated":
+    for event in observed:
+        is_resize = isinstance(event.request, Patch) and event.request.subresource == "resize"
+        if not is_resize or event.kind != Pod.kind or event.verb != "updated":
             continue
-        was, now = (
+        old_allocation, new_allocation = (
             effective_requests(spec_with_max_resources(each, with_desired=False))
-            for each in (seen.before, seen.obj)
+            for each in (event.before, event.obj)
         )
-        for name, amount in was.items() if seen.before.status.container_statuses else ():
-            if now.get(name, 0) < amount:
-                yield f"{seen.sentence()}: its allocated {name} drops before the kubelet has acted"
+        for name, amount in (
+            old_allocation.items() if event.before.status.container_statuses else ()
+        ):
+            if new_allocation.get(name, 0) < amount:
+                yield f"{event.sentence()}: its allocated {name} drops before the kubelet has acted"

@@ -38,8 +38,8 @@ def pod_security_level_is_enforced(
         if namespace is None or ENFORCE_LABEL not in (labels := namespace.metadata.labels):
             continue
         cached = (each.get(name) for each in watch_cache_contents(before, "Namespace").values())
-        is_known = all(each and each.obj.metadata.labels == labels for each in cached)
-        if is_known and not is_in_flight(before, event.request):
+        caches_are_current = all(each and each.obj.metadata.labels == labels for each in cached)
+        if caches_are_current and not is_in_flight(before, event.request):
             failed = failed_controls(
                 labels, pod.spec, pod.metadata.annotations, before.config.release
             )

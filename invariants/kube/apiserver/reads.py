@@ -48,8 +48,10 @@ class PendingReads:
 
 @frozen
 class ReadLog:
-    """The pending (``open``) reads, and for each ``answered`` read the revision when it was
-    sent.
+    """The etcd revision at which each read was sent.
+
+    - ``open``: the reads that await a response.
+    - ``answered``: for each read that has a response, the revision when it was sent.
     """
 
     open: FrozenMap[ReadKey, PendingReads] = FrozenMap()
@@ -70,18 +72,18 @@ def reads(
     pending = so_far.open.get(read)
     if isinstance(seen, Asked):
         # The step may write after sending the read, so use the revision before the step.
-        now = (
+        updated = (
             PendingReads(before.store.revision)
             if pending is None
             else PendingReads(pending.since, pending.count + 1)
         )
-        return ReadLog(so_far.open.set(read, now), so_far.answered)
+        return ReadLog(so_far.open.set(read, updated), so_far.answered)
     if pending is None:
         return so_far
-    left = so_far.open.discard(read)
+    still_open = so_far.open.discard(read)
     if pending.count > 1:
-        left = left.set(read, PendingReads(pending.since, pending.count - 1))
-    return ReadLog(left, so_far.answered.set(read, pending.since))
+        still_open = still_open.set(read, PendingReads(pending.since, pending.count - 1))
+    return ReadLog(still_open, so_far.answered.set(read, pending.since))
 
 
 @transition(
@@ -96,22 +98,22 @@ def get_without_resource_version_is_fresh(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    known: ReadLog,
+    log: ReadLog,
 ) -> Iterator[str]:
     """A GET without a resourceVersion returns a state that existed during the request."""
     for answered in observed:
         request, response = answered.request, answered.response
         if not isinstance(request, Get) or response.code not in (200, 404):
             continue
-        since = known.answered.get(_read_key(answered.process, request))
+        since = log.answered.get(_read_key(answered.process, request))
         if since is None or since < after.store.compact_revision:
             continue
-        found = response.resource_version if response.ok else 0
+        returned = response.resource_version if response.ok else 0
         versions = _versions_since(after.store, store_key(request.kind, request.key), since)
-        if found not in versions:
+        if returned not in versions:
             yield (
                 f"stale read: a GET of {request.kind} {request.key} by {answered.process} "
-                f"returned it as {_describe_version(found)}, but during the request it was "
+                f"returned it as {_describe_version(returned)}, but during the request it was "
                 f"{', then '.join(map(_describe_version, versions))}"
             )
 
@@ -122,14 +124,14 @@ def _describe_version(version: int) -> str:
 
 def _versions_since(store: Store, key: str, since: int) -> tuple[int, ...]:
     """Return the versions that a key has had since a revision, with 0 for absent."""
-    found: list[int] = []
+    versions: list[int] = []
     for event in store.events_after(since):
         if event.key == key:
-            if not found:
-                found.append(0 if event.previous is None else event.previous.mod_revision)
-            found.append(0 if event.kind == "delete" else event.revision)
-    now = store.get(key)
-    return tuple(found) or (0 if now is None else now.mod_revision,)
+            if not versions:
+                versions.append(0 if event.previous is None else event.previous.mod_revision)
+            versions.append(0 if event.kind == "delete" else event.revision)
+    current = store.get(key)
+    return tuple(versions) or (0 if current is None else current.mod_revision,)
 
 
 @transition(
@@ -144,26 +146,26 @@ def list_honours_requested_resource_version(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    known: ReadLog,
+    log: ReadLog,
 ) -> Iterator[str]:
     """A LIST honours the requested resourceVersion: most recent, not older than, or exact."""
     for answered in observed:
         request, response = answered.request, answered.response
         if not isinstance(request, List) or not response.ok:
             continue
-        found, wanted = response.resource_version, request.resource_version
-        if wanted is None:
-            since = known.answered.get(_read_key(answered.process, request), 0)
-            if found < since:
+        returned, requested = response.resource_version, request.resource_version
+        if requested is None:
+            since = log.answered.get(_read_key(answered.process, request), 0)
+            if returned < since:
                 yield (
                     f"stale read: a consistent LIST of {request.kind} by {answered.process} "
-                    f"returned resourceVersion {found}, but etcd was already at {since}"
+                    f"returned resourceVersion {returned}, but etcd was already at {since}"
                 )
-        elif found < wanted or (request.exact and found != wanted):
-            how = "at" if request.exact else "not older than"
+        elif returned < requested or (request.exact and returned != requested):
+            relation = "at" if request.exact else "not older than"
             yield (
                 f"a LIST of {request.kind} by {answered.process} requested a resourceVersion "
-                f"{how} {wanted}, but returned resourceVersion {found}"
+                f"{relation} {requested}, but returned resourceVersion {returned}"
             )
 
 
@@ -205,10 +207,11 @@ def _find_list_differences(store: Store, request: List, response: Response) -> I
 
 def resource_versions_at(store: Store, prefix: str, revision: int) -> Mapping[str, int]:
     """Return the versions, by key, that the objects with this prefix had at a revision."""
-    found = {kv.key: kv.mod_revision for kv in store.range(prefix)}
+    versions = {kv.key: kv.mod_revision for kv in store.range(prefix)}
+    # Start from the current state, and undo the later events.
     for event in reversed(store.events_after(revision)):
         if event.key.startswith(prefix):
-            found.pop(event.key, None)
+            versions.pop(event.key, None)
             if event.previous is not None:
-                found[event.key] = event.previous.mod_revision
-    return found
+                versions[event.key] = event.previous.mod_revision
+    return versions

@@ -32,37 +32,38 @@ class UidSet:
     others: frozenset[str] = frozenset()
 
     def __contains__(self, uid: str) -> bool:
-        text, number = _split_uid(uid)
+        prefix, number = _split_uid(uid)
         if number is None:
             return uid in self.others
-        runs = self.runs.get(text, ())
-        place = bisect_right(runs, number, key=lambda run: run[0]) - 1
-        return place >= 0 and number <= runs[place][1]
+        runs = self.runs.get(prefix, ())
+        index = bisect_right(runs, number, key=lambda run: run[0]) - 1
+        return index >= 0 and number <= runs[index][1]
 
     def add(self, uid: str) -> UidSet:
         """Return the set with this UID added."""
         if uid in self:
             return self
-        text, number = _split_uid(uid)
+        prefix, number = _split_uid(uid)
         if number is None:
             return UidSet(self.runs, self.others | {uid})
-        runs = list(self.runs.get(text, ()))
-        place = bisect_right(runs, number, key=lambda run: run[0])
+        runs = list(self.runs.get(prefix, ()))
+        index = bisect_right(runs, number, key=lambda run: run[0])
+        # Merge the number with the adjacent range on either side, if there is one.
         first = last = number
-        if place < len(runs) and runs[place][0] == number + 1:
-            last = runs.pop(place)[1]
-        if place and runs[place - 1][1] == number - 1:
-            place -= 1
-            first = runs.pop(place)[0]
-        runs.insert(place, (first, last))
-        return UidSet(self.runs.set(text, tuple(runs)), self.others)
+        if index < len(runs) and runs[index][0] == number + 1:
+            last = runs.pop(index)[1]
+        if index and runs[index - 1][1] == number - 1:
+            index -= 1
+            first = runs.pop(index)[0]
+        runs.insert(index, (first, last))
+        return UidSet(self.runs.set(prefix, tuple(runs)), self.others)
 
 
 def _split_uid(uid: str) -> tuple[str, int | None]:
     """Split a UID into a prefix and its trailing number. The prefix includes the digit count."""
-    text = uid.rstrip("0123456789")
-    digits = uid[len(text) :]
-    return (f"{text}{len(digits)} ", int(digits)) if digits and digits.isascii() else (uid, None)
+    prefix = uid.rstrip("0123456789")
+    digits = uid[len(prefix) :]
+    return (f"{prefix}{len(digits)} ", int(digits)) if digits and digits.isascii() else (uid, None)
 
 
 def _initial_uids(plane: ControlPlane) -> UidSet:
@@ -73,9 +74,11 @@ def _initial_uids(plane: ControlPlane) -> UidSet:
 
 
 @ghost("kube", start=_initial_uids, sees=(ApiEvent,), only=Only(verbs=("created",)))
-def uids_given(given: UidSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> UidSet:
+def uids_given(
+    used_uids: UidSet, before: ControlPlane, event: ApiEvent, after: ControlPlane
+) -> UidSet:
     """Every UID that an object has ever had."""
-    return given.add(seen.uid) if seen.verb == "created" else given
+    return used_uids.add(event.uid) if event.verb == "created" else used_uids
 
 
 @history(
@@ -86,40 +89,40 @@ def uids_given(given: UidSet, before: ControlPlane, seen: ApiEvent, after: Contr
     only=Only(verbs=("created",)),
 )
 def uids_are_never_reused(
-    nothing: None, seen: ApiEvent, given: UidSet
+    no_state: None, event: ApiEvent, used_uids: UidSet
 ) -> Generator[str, None, None]:
     """A UID is never assigned to a second object.
 
     The API server's internal objects have no UID.
     """
-    if seen.verb == "created" and seen.uid and seen.uid in given:
-        yield f"{seen.sentence()} with UID {seen.uid}, which an earlier object already had"
+    if event.verb == "created" and event.uid and event.uid in used_uids:
+        yield f"{event.sentence()} with UID {event.uid}, which an earlier object already had"
 
 
 KeysByUid = FrozenMap[str, str]
 
 
 def _initial_keys_by_uid(plane: ControlPlane) -> KeysByUid:
-    found: dict[str, str] = {}
+    key_by_uid: dict[str, str] = {}
     for key, kv in plane.store.keys.items():
-        found.setdefault(kv.value.metadata.uid, key)
-    return FrozenMap(found)
+        key_by_uid.setdefault(kv.value.metadata.uid, key)
+    return FrozenMap(key_by_uid)
 
 
 @ghost("kube", start=_initial_keys_by_uid, when=stored_keys)
 def bearers_of_uids(
-    bearers: KeysByUid, before: ControlPlane, seen: None, after: ControlPlane
+    key_by_uid: KeysByUid, before: ControlPlane, no_observation: None, after: ControlPlane
 ) -> KeysByUid:
     """The key of the object that has each UID. If several have it, the key of the first."""
     for key, was, now in after.store.keys.changes_from(before.store.keys):
         old = None if was is None else was.value.metadata.uid
         new = None if now is None else now.value.metadata.uid
         if old != new:
-            if old is not None and bearers.get(old) == key:
-                bearers = bearers.discard(old)
-            if new is not None and new not in bearers:
-                bearers = bearers.set(new, key)
-    return bearers
+            if old is not None and key_by_uid.get(old) == key:
+                key_by_uid = key_by_uid.discard(old)
+            if new is not None and new not in key_by_uid:
+                key_by_uid = key_by_uid.set(new, key)
+    return key_by_uid
 
 
 @transition(
@@ -129,9 +132,9 @@ def bearers_of_uids(
     ghosts=(bearers_of_uids,),
 )
 def uids_are_unique(
-    key: str, before: KeyValue | None, action: Action, after: KeyValue | None, bearers: KeysByUid
+    key: str, before: KeyValue | None, action: Action, after: KeyValue | None, key_by_uid: KeysByUid
 ) -> Iterator[str]:
     """No two existing objects have the same UID."""
     uid = None if after is None else after.value.metadata.uid
-    if uid and bearers[uid] != key:
-        yield f"{bearers[uid]} and {key} have the same UID {uid}"
+    if uid and key_by_uid[uid] != key:
+        yield f"{key_by_uid[uid]} and {key} have the same UID {uid}"

@@ -53,23 +53,29 @@ def generation_increments_on_spec_change(
         old, new = was.metadata.generation, now.metadata.generation
         if not old or _is_binding(event.request) or event.kind == "PriorityClass":  # it has no spec
             continue
-        marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
-        has_changed = _spec_of(was) != _spec_of(now)
+        may_increment = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
+        spec_changed = _spec_of(was) != _spec_of(now)
         if isinstance(now, CustomResource):
-            has_changed |= was.rest.discard("status") != now.rest.discard("status")
+            spec_changed |= was.rest.discard("status") != now.rest.discard("status")
             if was.status != now.status or was.rest.get("status") != now.rest.get("status"):
                 lacking = _lacks_status_subresource(before, now)
-                has_changed |= bool(lacking) and all(lacking)
-                marked |= any(lacking)  # it depends on the version that the client wrote
+                spec_changed |= bool(lacking) and all(lacking)
+                may_increment |= any(lacking)  # it depends on the version that the client wrote
         if event.kind == "EndpointSlice":
-            marked |= was.metadata.labels != now.metadata.labels
+            may_increment |= was.metadata.labels != now.metadata.labels
         if event.kind == "Deployment":
-            marked |= was.metadata.annotations != now.metadata.annotations
-        if new != old + 1 if has_changed else new != old and not (marked and new == old + 1):
-            what = "its spec changed" if has_changed else "its spec did not change"
+            may_increment |= was.metadata.annotations != now.metadata.annotations
+        # A spec change must add one. Otherwise the generation stays, or adds one where that is
+        # allowed.
+        if (
+            new != old + 1
+            if spec_changed
+            else new != old and not (may_increment and new == old + 1)
+        ):
+            cause = "its spec changed" if spec_changed else "its spec did not change"
             yield (
                 f"{event.kind} {event.key} went from generation {old} to {new}; expected "
-                f"{old + has_changed}, because {what}"
+                f"{old + spec_changed}, because {cause}"
             )
 
 
@@ -95,13 +101,13 @@ def _spec_of(obj: Any) -> Any:
 def _written_and_preserved_parts(event: ApiEvent) -> tuple[str, str]:
     """Return the part of the object that the request writes and the part that it must keep."""
     request = event.request
-    part = (
+    subresource = (
         request.subresource if isinstance(request, Patch) and request.kind == event.kind else None
     )
-    if isinstance(request, UpdateStatus) or part == "status":
+    if isinstance(request, UpdateStatus) or subresource == "status":
         return "status", "spec"
     is_update = isinstance(request, Update) and request.obj.kind == event.kind  # not a quota charge
-    return ("spec", "status") if is_update or part in ("", "scale") else ("", "")
+    return ("spec", "status") if is_update or subresource in ("", "scale") else ("", "")
 
 
 @transition("kube", source=f"{API_CONVENTIONS_DOCS}: spec and status", sees=(ApiEvent,))

@@ -1,4 +1,8 @@
-"""A DaemonSet creates pods only where they are missing, and deletes them only for a reason.
+"""A DaemonSet creates only missing pods, and deletes pods only for a reason.
+
+The controller reads from caches, so a write is reported only if it is wrong for every version of
+the objects that the controller can have seen (``oracle/stale_reads.py``). ``certainly`` tests all
+those versions of an object, and ``possibly`` any one.
 
 Sources: Kubernetes documentation (DaemonSet; Taints and Tolerations), and the API reference for
 RollingUpdateDaemonSet.
@@ -68,14 +72,18 @@ def _is_up_to_date(write: ControllerWrite, owner: DaemonSet) -> bool:
     """Return whether the written pod has the only revision that holds the owner's template."""
     revisions = write.others(ControllerRevision.kind)
     hashes = {
-        _revision_hash(e)
-        for each in revisions
-        for e in each
-        if revision_matches_template(e, owner) and may_belong_to(e, owner)
+        _revision_hash(revision)
+        for versions in revisions
+        for revision in versions
+        if revision_matches_template(revision, owner) and may_belong_to(revision, owner)
     }
     return any(
-        each.certainly(lambda e: revision_matches_template(e, owner) and belongs_to(e, owner))
-        for each in revisions
+        versions.certainly(
+            lambda revision: (
+                revision_matches_template(revision, owner) and belongs_to(revision, owner)
+            )
+        )
+        for versions in revisions
     ) and hashes == set(map(_revision_hash, write.versions(Pod.kind, write.seen.key)))
 
 
@@ -105,20 +113,24 @@ def daemonset_creates_one_pod_per_eligible_node(
         new, owners = write.seen.obj, write.owners(DaemonSet.kind)
         if not owners:
             continue
-        name = target_node(new)
-        what = f"{write.seen.sentence()} for node {name}"
-        nodes = write.versions(Node.kind, name)
+        node_name = target_node(new)
+        description = f"{write.seen.sentence()} for node {node_name}"
+        nodes = write.versions(Node.kind, node_name)
+        # The range is (minimum, maximum) pods. A minimum of 1 means that the node is eligible.
         if not any(daemon_pod_count_range(owner, node)[0] for owner in owners for node in nodes):
-            yield f"{what}, which is not eligible for DaemonSet {key_of(owners[0])}"
+            yield f"{description}, which is not eligible for DaemonSet {key_of(owners[0])}"
         for other in write.others(Pod.kind):
             if all(
                 pod
                 and is_active(pod)
                 and belongs_to(pod, owners[0])
-                and (target_node(pod), _revision_hash(pod)) == (name, _revision_hash(new))
+                and (target_node(pod), _revision_hash(pod)) == (node_name, _revision_hash(new))
                 for pod in other.each
             ):
-                yield f"{what}, which already has pod {key_of(other.stored)} of the same revision"
+                yield (
+                    f"{description}, which already has pod "
+                    f"{key_of(other.stored)} of the same revision"
+                )
 
 
 @transition(
@@ -141,31 +153,34 @@ def daemonset_deletes_no_up_to_date_pod(
     A NoSchedule taint evicts no pod. With the OnDelete strategy, an outdated pod stays too.
     """
     for write in awaited_writes(before, observed, replaced):
-        seen, owners = write.seen, write.owners(DaemonSet.kind)
-        name = target_node(seen.obj)
-        if not owners or not write.versions(Pod.kind, seen.key).certainly(is_active):
+        event, owners = write.seen, write.owners(DaemonSet.kind)
+        node_name = target_node(event.obj)
+        if not owners or not write.versions(Pod.kind, event.key).certainly(is_active):
             continue
-        nodes = write.versions(Node.kind, name).each
+        nodes = write.versions(Node.kind, node_name).each
         if (
             all(
+                # A maximum of 1 means that a running pod may stay.
                 node and daemon_pod_count_range(owner, node)[1]
                 for owner in owners
                 for node in nodes
             )
-            and name not in map(target_node, _possible_sibling_pods(write, owners[0]))
+            and node_name not in map(target_node, _possible_sibling_pods(write, owners[0]))
             and all(
                 e.spec.update_strategy.type == "OnDelete" or _is_up_to_date(write, e)
                 for e in owners
             )
         ):
             yield (
-                f"{seen.sentence()}: DaemonSet {key_of(owners[0])} deletes its only pod on node "
-                f"{name}, which needs no update and may keep running there"
+                f"{event.sentence()}: DaemonSet {key_of(owners[0])} deletes its only pod on node "
+                f"{node_name}, which needs no update and may keep running there"
             )
 
 
 @ghost("kube", start=lambda plane: 0, when=attrgetter("clock"), needs=_RUNS_DAEMON_SET_CONTROLLER)
-def daemon_set_sync_age(age: int, before: ControlPlane, seen: None, after: ControlPlane) -> int:
+def daemon_set_sync_age(
+    age: int, before: ControlPlane, no_observation: None, after: ControlPlane
+) -> int:
     """The seconds that have passed since the clock last advanced while the controller was idle."""
     return age + after.clock - before.clock if is_syncing(before, DAEMON_SET_CONTROLLER) else 0
 
@@ -178,23 +193,30 @@ def _nodes_over_max_unavailable(
     write: ControllerWrite, owner: DaemonSet, sync_age: int
 ) -> list[str]:
     """Return the nodes without an available pod, if the deletion makes them too many."""
-    seen, name = write.seen, target_node(write.seen.obj)
-    victim, began = write.versions(Pod.kind, seen.key), write.plane.clock - sync_age
-    if not victim.certainly(lambda pod: is_active(pod) and _is_available(pod, owner, began)):
+    event, node_name = write.seen, target_node(write.seen.obj)
+    victim, sync_start = write.versions(Pod.kind, event.key), write.plane.clock - sync_age
+    if not victim.certainly(lambda pod: is_active(pod) and _is_available(pod, owner, sync_start)):
         return []
     nodes, pods = write.others(Node.kind), _possible_sibling_pods(write, owner)
-    now = process_clock(write.plane, seen.by)
+    now = process_clock(write.plane, event.by)
     eligible = {
         e.stored.metadata.name
         for e in nodes
         if e.certainly(lambda n: daemon_pod_count_range(owner, n)[0])
     }
-    lacking = eligible - {target_node(pod) for pod in pods if _is_available(pod, owner, now)}
+    unavailable = eligible - {target_node(pod) for pod in pods if _is_available(pod, owner, now)}
     # An unavailable pod beside it may be the one of two duplicates that is kept.
-    if name not in lacking or name in map(target_node, pods):
+    if node_name not in unavailable or node_name in map(target_node, pods):
         return []
-    most = sum(each.possibly(lambda node: daemon_pod_count_range(owner, node)[0]) for each in nodes)
-    return sorted(lacking) if len(lacking) > rolling_update_limits(owner, most)[1] else []
+    max_eligible = sum(
+        each.possibly(lambda node: daemon_pod_count_range(owner, node)[0]) for each in nodes
+    )
+    # The limits are (maxSurge, maxUnavailable).
+    return (
+        sorted(unavailable)
+        if len(unavailable) > rolling_update_limits(owner, max_eligible)[1]
+        else []
+    )
 
 
 @transition(
@@ -222,25 +244,25 @@ def daemonset_respects_max_unavailable(
     """A DaemonSet deletes an available pod only if at most maxUnavailable nodes then lack one."""
     for write in awaited_writes(before, observed, replaced, deleted):
         owners = write.owners(DaemonSet.kind)
-        lacking = [_nodes_over_max_unavailable(write, each, sync_age) for each in owners]
-        if lacking and all(lacking):
+        unavailable = [_nodes_over_max_unavailable(write, each, sync_age) for each in owners]
+        if unavailable and all(unavailable):
             yield (
                 f"{write.seen.sentence()}: DaemonSet {key_of(owners[0])} now has no available pod "
-                f"on {', '.join(lacking[0])}, which is more nodes than maxUnavailable allows"
+                f"on {', '.join(unavailable[0])}, which is more nodes than maxUnavailable allows"
             )
 
 
 @ghost("kube", start=lambda plane: MissedKeys(), sees=(Notified,), by=(DAEMON_SET_CONTROLLER,))
 def daemon_sets_unsynced_since_node_deletion(
-    keys: MissedKeys, before: ControlPlane, seen: Notified, after: ControlPlane
+    keys: MissedKeys, before: ControlPlane, notified: Notified, after: ControlPlane
 ) -> MissedKeys:
     """The DaemonSets for which a controller got no event since it was sent a node's deletion."""
-    for event in seen.events:
+    for event in notified.events:
         if (event.kind, event.type) == (Node.kind, "DELETED"):
-            keys |= {(seen.process, key_of(each)) for each in after.objects(DaemonSet.kind)}
+            keys |= {(notified.process, key_of(each)) for each in after.objects(DaemonSet.kind)}
         elif keys:
             keys -= {
-                (seen.process, key) for key in keys_to_sync_after(DAEMON_SET_CONTROLLER, event)
+                (notified.process, key) for key in keys_to_sync_after(DAEMON_SET_CONTROLLER, event)
             }
     return keys
 
@@ -254,14 +276,14 @@ def daemon_sets_unsynced_since_node_deletion(
     unless=expected_pod_was_never_observed,
 )
 def daemonset_deletes_unscheduled_pods_of_deleted_nodes(
-    plane: ControlPlane, asleep: MissedKeys, unsynced: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys, unsynced: MissedKeys
 ) -> Iterator[str]:
     """A DaemonSet's pod does not stay Pending for a node that no longer exists.
 
     In Kubernetes, the deletion of a node starts no sync, so that takes another event.
     """
     waiting = {
-        key for process, key in asleep | unsynced if process.startswith(DAEMON_SET_CONTROLLER)
+        key for process, key in missed_keys | unsynced if process.startswith(DAEMON_SET_CONTROLLER)
     }
     for owner in plane.objects(DaemonSet.kind):
         if is_deleting(owner) or key_of(owner) in waiting:

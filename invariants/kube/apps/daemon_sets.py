@@ -56,8 +56,10 @@ def _has_pod_by_owner_name(plane: ControlPlane, owner: DaemonSet, node: str) -> 
     A node that becomes eligible again then triggers no sync, even if that pod has failed or belongs
     to a deleted DaemonSet.
     """
-    managers = (controller_of(pod) for pod in plane.objects(Pod.kind) if pod.spec.node_name == node)
-    return (owner.kind, owner.metadata.name) in ((by.kind, by.name) for by in managers if by)
+    controllers = (
+        controller_of(pod) for pod in plane.objects(Pod.kind) if pod.spec.node_name == node
+    )
+    return (owner.kind, owner.metadata.name) in ((ref.kind, ref.name) for ref in controllers if ref)
 
 
 def _rejects_surge_pod(plane: ControlPlane, owner: DaemonSet, pods: list[Pod]) -> bool:
@@ -80,11 +82,11 @@ def _rejects_surge_pod(plane: ControlPlane, owner: DaemonSet, pods: list[Pod]) -
     only=Only(requests=(Delete,), writers=(DAEMON_SET_CONTROLLER,)),
 )
 def nodes_with_replaced_daemon_pods(
-    nodes: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    nodes: frozenset[str], before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
     """The nodes on which the DaemonSet controller has deleted a failed pod."""
-    node = target_node(seen.obj)
-    return nodes | {node} if node and seen.obj.status.phase == "Failed" else nodes
+    node = target_node(event.obj)
+    return nodes | {node} if node and event.obj.status.phase == "Failed" else nodes
 
 
 @eventually(
@@ -93,25 +95,32 @@ def nodes_with_replaced_daemon_pods(
     within=rounds_to_converge,
     needs=runs_controllers(DAEMON_SET_CONTROLLER, SCHEDULER_PROCESS),
     ghosts=(missed_wakeups, nodes_with_replaced_daemon_pods),
+    # Anomaly B16: a new pod that is deleted while the controller's watch is broken is not replaced.
+    # Runs with that cause are not reported.
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
 def daemonset_converges_to_one_pod_per_node(
-    plane: ControlPlane, asleep: MissedKeys = frozenset(), replaced: frozenset[str] = frozenset()
+    plane: ControlPlane,
+    missed_keys: MissedKeys = frozenset(),
+    backoff_nodes: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere.
 
     Kubernetes does not replace an adopted pod that is lost while the cache shows it as an orphan.
     """
     for owner in plane.objects(DaemonSet.kind):
-        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
+        # Skip a DaemonSet whose controller may never get the event that starts its sync.
+        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in missed_keys:
             continue
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
         # A pod that a finalizer holds before it ever ran occupies its node, and stalls an update.
-        held = [p for p in pods if is_deleting(p) and p.metadata.finalizers and not is_terminal(p)]
-        pods = [pod for pod in pods if pod not in held]
+        stuck_terminating = [
+            p for p in pods if is_deleting(p) and p.metadata.finalizers and not is_terminal(p)
+        ]
+        pods = [pod for pod in pods if pod not in stuck_terminating]
         images = [container.image for container in owner.spec.template.spec.containers]
         strategy = owner.spec.update_strategy
         never_ready = not stays_healthy(plane, owner.spec.template.spec, owner.metadata.namespace)
@@ -126,8 +135,8 @@ def daemonset_converges_to_one_pod_per_node(
         )
         surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
         never_ready = never_ready or bool(surges and _rejects_surge_pod(plane, owner, pods))
-        rolls = strategy.type == "RollingUpdate" and not never_ready and not held
-        rolls = rolls and not may_have_missed_node_update(plane, owner)
+        must_update = strategy.type == "RollingUpdate" and not never_ready and not stuck_terminating
+        must_update = must_update and not may_have_missed_node_update(plane, owner)
         for node in plane.objects(Node.kind):
             name = node.metadata.name
             node_pods = [
@@ -135,25 +144,29 @@ def daemonset_converges_to_one_pod_per_node(
                 for pod in pods
                 if target_node(pod) == name and pod.status.phase not in TERMINAL_PHASES
             ]
-            fewest, most = daemon_pod_count_range(owner, node)
-            fewest = 0 if name in map(target_node, held) else fewest
-            if not most:  # an unbound pod triggers no sync
+            min_pods, max_pods = daemon_pod_count_range(owner, node)
+            min_pods = 0 if name in map(target_node, stuck_terminating) else min_pods
+            if not max_pods:  # an unbound pod triggers no sync
                 node_pods = [pod for pod in node_pods if pod.spec.node_name]
             if any(target_node(pod) == name and pod.status.phase == "Failed" for pod in pods):
-                fewest = 0 if name in replaced else fewest  # the controller backs off
+                min_pods = 0 if name in backoff_nodes else min_pods  # the controller backs off
             if not node_pods and _has_pod_by_owner_name(plane, owner, name):
-                fewest = 0 if may_have_missed_node_update(plane, owner) else fewest
+                min_pods = 0 if may_have_missed_node_update(plane, owner) else min_pods
             if not is_admissible(plane, owner.spec.template.spec, owner.metadata.namespace):
-                fewest = 0
-            if never_ready and surges and most:
-                most += 1  # the old pod stays until the new one is ready, which is never
-            if most and len(node_pods) > most and may_have_missed_node_update(plane, owner):
+                min_pods = 0
+            if never_ready and surges and max_pods:
+                max_pods += 1  # the old pod stays until the new one is ready, which is never
+            if max_pods and len(node_pods) > max_pods and may_have_missed_node_update(plane, owner):
                 continue  # a node that registers again triggers no sync if it has a pod
-            if not fewest <= len(node_pods) <= most:
+            if not min_pods <= len(node_pods) <= max_pods:
                 count = format_count(len(node_pods), "pod")
-                yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {most}"
+                yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {max_pods}"
             for pod in node_pods:
-                if rolls and pod not in edited and [c.image for c in pod.spec.containers] != images:
+                if (
+                    must_update
+                    and pod not in edited
+                    and [c.image for c in pod.spec.containers] != images
+                ):
                     yield (
                         f"pod {key_of(pod)} has not been updated to the current template of "
                         f"DaemonSet {key_of(owner)}"
@@ -165,15 +178,17 @@ def daemonset_converges_to_one_pod_per_node(
     source="API reference: RollingUpdateDaemonSet, maxSurge",
     within=rounds_to_converge,
     needs=runs_controllers(DAEMON_SET_CONTROLLER),
+    # Anomaly D20: if two surge pods become ready less than minReadySeconds apart, nothing triggers
+    # a sync when the second is available.
     anomaly="D20",
     ghosts=(missed_wakeups,),
     unless=missed_wakeups,
 )
 def daemonset_deletes_old_pod_once_surge_pod_is_available(
-    plane: ControlPlane, asleep: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys
 ) -> Iterator[str]:
     """A node's old pod is eventually deleted if the surge pod beside it stays ready."""
-    stalled = keys_stalled_by("D20", asleep)
+    stalled = keys_stalled_by("D20", missed_keys)
     for owner in (each for each in plane.objects(DaemonSet.kind) if key_of(each) in stalled):
         pods = (e for e in plane.objects(Pod.kind) if is_controlled_by(e, owner) and is_active(e))
         for pod in () if is_deleting(owner) else ready_surge_pods(pods):

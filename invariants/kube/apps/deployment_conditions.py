@@ -35,6 +35,7 @@ COMPLETE, DEADLINE_EXCEEDED, PAUSED = (
 
 
 def progressing_condition(status: DeploymentStatus) -> Condition | None:
+    """Return the Progressing condition, or None."""
     return next((each for each in status.conditions if each.type == "Progressing"), None)
 
 
@@ -50,7 +51,7 @@ MAX_PROGRESS_DEADLINE = 300
     ghosts=(missed_wakeups,),
 )
 def deployment_completes_or_reports_deadline_exceeded(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded.
 
@@ -65,15 +66,16 @@ def deployment_completes_or_reports_deadline_exceeded(
             or deadline > MAX_PROGRESS_DEADLINE
             or is_fully_rolled_out(deployment)
             or is_deleting(deployment)
-            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep
+            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in missed_keys
         ):
             continue
-        sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
+        replica_sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
         if condition.reason == CREATE_FAILED and not any(
-            has_current_template(rs, deployment) for rs in sets
+            has_current_template(rs, deployment) for rs in replica_sets
         ):
             continue
-        if is_stuck_scaling(deployment, sets):  # anomaly B20
+        # Scaled to the size of its only active ReplicaSet, it takes every sync for a scaling event.
+        if is_stuck_scaling(deployment, replica_sets):  # anomaly B20
             continue
         if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
             yield (

@@ -1,5 +1,9 @@
 """A Deployment resizes its ReplicaSets within the limits of its strategy.
 
+The controller reads from caches, so a write is reported only if it is wrong for every version of
+the objects that the controller can have seen (``oracle/stale_reads.py``). ``certainly`` tests all
+those versions of an object, and ``possibly`` any one.
+
 Source: Kubernetes documentation (Deployments: Strategy).
 """
 
@@ -39,9 +43,9 @@ from wavetank.model.interface import Action
 MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
 
 
-def _replica_increase(seen: ApiEvent) -> int:
+def _replica_increase(event: ApiEvent) -> int:
     """Return by how much the write raises the ReplicaSet's spec.replicas."""
-    return int(seen.obj.spec.replicas - (seen.before.spec.replicas if seen.before else 0))
+    return int(event.obj.spec.replicas - (event.before.spec.replicas if event.before else 0))
 
 
 _REPLICA_SET_RESIZES = Only(
@@ -51,8 +55,11 @@ _REPLICA_SET_RESIZES = Only(
 
 def _possible_siblings(write: ControllerWrite, owner: Deployment) -> list[list[ReplicaSet]]:
     """Return, for each other ReplicaSet, the versions in which it may be the Deployment's."""
-    found = ([rs for rs in e if may_belong_to(rs, owner)] for e in write.others(ReplicaSet.kind))
-    return [each for each in found if each]
+    candidates = (
+        [rs for rs in versions if may_belong_to(rs, owner)]
+        for versions in write.others(ReplicaSet.kind)
+    )
+    return [each for each in candidates if each]
 
 
 def _certain_siblings(write: ControllerWrite, owner: Deployment) -> list[list[ReplicaSet]]:
@@ -62,24 +69,32 @@ def _certain_siblings(write: ControllerWrite, owner: Deployment) -> list[list[Re
 
 
 def _keeps_available_pods(
-    write: ControllerWrite, owners: list[Deployment], siblings: list[list[ReplicaSet]], least: int
+    write: ControllerWrite,
+    owners: list[Deployment],
+    siblings: list[list[ReplicaSet]],
+    min_available: int,
 ) -> bool:
-    """Return whether, by the pods themselves, the write may cost none or leave ``least``."""
+    """Return whether the write may remove no available pod, or may leave enough of them.
+
+    This counts the pods themselves, not the ReplicaSets' status.
+    """
     rs, pods, plane = write.seen.obj, write.others(Pod.kind), write.plane
     specs = (*owners, rs, *(each for versions in siblings for each in versions))
-    waits = [each.spec.min_ready_seconds for each in specs]
+    ready_delays = [each.spec.min_ready_seconds for each in specs]
 
     def is_available(owner: ReplicaSet, seconds: int, now: int, pod: Pod) -> bool:
         is_own = is_controlled_by(pod, owner) and is_active(pod)
         return is_own and is_ready(pod) and has_been_ready_for(pod, seconds, now)
 
-    def at_most(owner: ReplicaSet) -> int:
-        test = partial(is_available, owner, min(waits), process_clock(plane, write.seen.by))
+    def max_available(owner: ReplicaSet) -> int:
+        test = partial(is_available, owner, min(ready_delays), process_clock(plane, write.seen.by))
         return sum(each.possibly(test) for each in pods)
 
-    surely = sum(e.certainly(partial(is_available, rs, max(waits), plane.clock)) for e in pods)
-    left = rs.spec.replicas + sum(at_most(versions[0]) for versions in siblings)
-    return bool(surely <= rs.spec.replicas or left >= least)
+    certainly_available = sum(
+        e.certainly(partial(is_available, rs, max(ready_delays), plane.clock)) for e in pods
+    )
+    remaining = rs.spec.replicas + sum(max_available(versions[0]) for versions in siblings)
+    return bool(certainly_available <= rs.spec.replicas or remaining >= min_available)
 
 
 def _may_scale_proportionally(write: ControllerWrite, owner: Deployment) -> bool:
@@ -87,12 +102,16 @@ def _may_scale_proportionally(write: ControllerWrite, owner: Deployment) -> bool
 
     The change is then spread over the ReplicaSets one by one, whichever pods are available.
     """
-    sets = _possible_siblings(write, owner) + ([[write.seen.before]] if write.seen.before else [])
-    active = [rs for versions in sets for rs in versions if rs.spec.replicas]
-    most = rollout_bounds(owner).most
+    replica_sets = _possible_siblings(write, owner) + (
+        [[write.seen.before]] if write.seen.before else []
+    )
+    active = [rs for versions in replica_sets for rs in versions if rs.spec.replicas]
+    max_total = rollout_bounds(owner).most
     if owner.spec.paused and (
-        sum(max(rs.spec.replicas for rs in versions) for versions in sets) > most
-        or any(rs.metadata.annotations.get(MAX_REPLICAS_ANNOTATION) != str(most) for rs in active)
+        sum(max(rs.spec.replicas for rs in versions) for versions in replica_sets) > max_total
+        or any(
+            rs.metadata.annotations.get(MAX_REPLICAS_ANNOTATION) != str(max_total) for rs in active
+        )
     ):
         return True
     return any(is_scaling_event(rs, owner) for rs in active)
@@ -118,8 +137,9 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
     This holds only for upgrades. A paused Deployment is scaled without waiting.
     """
     for write in awaited_writes(before, observed, replaced):
-        seen, owners = write.seen, write.owners(Deployment.kind)
-        if not owners or _replica_increase(seen) != seen.obj.spec.replicas:
+        event, owners = write.seen, write.owners(Deployment.kind)
+        # Only a scale-up from zero starts a revision.
+        if not owners or _replica_increase(event) != event.obj.spec.replicas:
             continue
         if any(each.spec.strategy.type != "Recreate" or each.spec.paused for each in owners):
             continue
@@ -129,7 +149,7 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
                     e and is_controlled_by(e, old) and not is_terminal(e) for e in pod.each
                 ):
                     yield (
-                        f"{seen.sentence()}: Recreate Deployment {key_of(owners[0])} starts new "
+                        f"{event.sentence()}: Recreate Deployment {key_of(owners[0])} starts new "
                         f"pods, although its old pod {key_of(pod.stored)} has not terminated"
                     )
 
@@ -154,20 +174,31 @@ def deployment_respects_max_unavailable(
     It may count them itself, or trust the ReplicaSets' status, which can lag (anomaly B8).
     """
     for write in awaited_writes(before, observed, replaced):
-        seen, owners = write.seen, write.owners(Deployment.kind)
-        kept = seen.obj.spec.replicas
-        if not owners or _replica_increase(seen) > 0 or kept >= seen.obj.status.available_replicas:
+        event, owners = write.seen, write.owners(Deployment.kind)
+        new_size = event.obj.spec.replicas
+        if (
+            not owners
+            or _replica_increase(event) > 0
+            or new_size >= event.obj.status.available_replicas
+        ):
             continue
-        sets = _possible_siblings(write, owners[0])
-        left = kept + sum(max(rs.status.available_replicas for rs in each) for each in sets)
-        left += max(0, seen.before.status.available_replicas - seen.before.spec.replicas)
-        least = min(rollout_bounds(each).least for each in owners)
-        if left >= least or _keeps_available_pods(write, owners, sets, least):
+        siblings = _possible_siblings(write, owners[0])
+        remaining = new_size + sum(
+            max(rs.status.available_replicas for rs in each) for each in siblings
+        )
+        # The status may still count pods of an earlier scale-down, which the controller can trust.
+        remaining += max(0, event.before.status.available_replicas - event.before.spec.replicas)
+        min_available = min(rollout_bounds(each).least for each in owners)
+        if remaining >= min_available or _keeps_available_pods(
+            write, owners, siblings, min_available
+        ):
             continue
         if not any(_may_scale_proportionally(write, each) for each in owners):
             yield (
-                f"{seen.sentence()}: scaling it to {kept} leaves Deployment {key_of(owners[0])} "
-                f"with {format_count(left, 'available pod')}, but maxUnavailable requires {least}"
+                f"{event.sentence()}: scaling it to {new_size} "
+                f"leaves Deployment {key_of(owners[0])} "
+                f"with {format_count(remaining, 'available pod')}, "
+                f"but maxUnavailable requires {min_available}"
             )
 
 
@@ -188,14 +219,17 @@ def deployment_respects_max_surge(
 ) -> Iterator[str]:
     """A Deployment scales a ReplicaSet up only while the total stays within replicas + maxSurge."""
     for write in awaited_writes(before, observed, replaced):
-        seen, owners = write.seen, write.owners(Deployment.kind)
-        if not owners or _replica_increase(seen) < 0:
+        event, owners = write.seen, write.owners(Deployment.kind)
+        if not owners or _replica_increase(event) < 0:
             continue
-        sets = _certain_siblings(write, owners[0])
-        total = seen.obj.spec.replicas + sum(min(rs.spec.replicas for rs in each) for each in sets)
-        most = max(rollout_bounds(each).most for each in owners)
-        if total > most and not any(_may_scale_proportionally(write, each) for each in owners):
+        siblings = _certain_siblings(write, owners[0])
+        total = event.obj.spec.replicas + sum(
+            min(rs.spec.replicas for rs in each) for each in siblings
+        )
+        max_total = max(rollout_bounds(each).most for each in owners)
+        if total > max_total and not any(_may_scale_proportionally(write, each) for each in owners):
             yield (
-                f"{seen.sentence()}: the ReplicaSets of Deployment {key_of(owners[0])} now ask for "
-                f"{total} pods, but replicas + maxSurge allows only {most}"
+                f"{event.sentence()}: the ReplicaSets of "
+                f"Deployment {key_of(owners[0])} now ask for "
+                f"{total} pods, but replicas + maxSurge allows only {max_total}"
             )

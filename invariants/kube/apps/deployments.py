@@ -50,7 +50,7 @@ from wavetank.model.cluster.observed import ApiEvent
     unless=expected_pod_was_never_observed,
 )
 def deployment_rollout_completes(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Deployment whose pods can become ready eventually runs only its current template.
 
@@ -66,27 +66,29 @@ def deployment_rollout_completes(
             or not completes_within_limit(deployment, plane)
         ):
             continue
-        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
+        # The controller may never get the event that starts this Deployment's sync.
+        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in missed_keys:
             continue
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
+        # Anomaly B20: scaled to the size of its only active ReplicaSet, it never rolls out again.
         if is_stuck_scaling(deployment, owned):
             continue
-        new = [rs for rs in owned if has_current_template(rs, deployment)]
-        if new and computed_max_replicas(deployment) < 0:
+        new_sets = [rs for rs in owned if has_current_template(rs, deployment)]
+        if new_sets and computed_max_replicas(deployment) < 0:
             continue
-        is_begun = new or deployment.spec.strategy.type == "Recreate"
-        if is_begun and not can_be_ready(plane, deployment):
+        has_started = new_sets or deployment.spec.strategy.type == "Recreate"
+        if has_started and not can_be_ready(plane, deployment):
             continue
-        if _is_blocked_by_finalizer(plane, deployment, owned, new) or _has_unhealthy_pod(
-            plane, new
+        if _is_blocked_by_finalizer(plane, deployment, owned, new_sets) or _has_unhealthy_pod(
+            plane, new_sets
         ):
             continue
-        namespace, pod = deployment.metadata.namespace, deployment.spec.template.spec
-        is_limited = not new and has_quota_on(plane, namespace, "count/replicasets.apps")
-        if is_limited and not is_admissible(plane, pod, namespace):
+        namespace, pod_spec = deployment.metadata.namespace, deployment.spec.template.spec
+        is_limited = not new_sets and has_quota_on(plane, namespace, "count/replicasets.apps")
+        if is_limited and not is_admissible(plane, pod_spec, namespace):
             continue
-        count = sum(rs.spec.replicas for rs in new)
-        if not new:
+        count = sum(rs.spec.replicas for rs in new_sets)
+        if not new_sets:
             yield f"Deployment {key_of(deployment)} has no ReplicaSet for its current pod template"
         elif count != deployment.spec.replicas:
             yield (
@@ -94,32 +96,32 @@ def deployment_rollout_completes(
                 f"spec.replicas={count}; expected {deployment.spec.replicas}"
             )
         for rs in owned:
-            if rs not in new and rs.spec.replicas:
+            if rs not in new_sets and rs.spec.replicas:
                 replicas = format_count(rs.spec.replicas, "replica")
                 yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
 
 
-def _has_unhealthy_pod(plane: ControlPlane, sets: list[ReplicaSet]) -> bool:
+def _has_unhealthy_pod(plane: ControlPlane, replica_sets: list[ReplicaSet]) -> bool:
     """Return whether one of the ReplicaSets has a pod whose own spec keeps it from being ready."""
     return any(
         is_controlled_by(pod, rs) and not stays_healthy(plane, pod.spec, pod.metadata.namespace)
         for pod in plane.objects(Pod.kind)
         if is_active(pod) and not is_ready(pod)
-        for rs in sets
+        for rs in replica_sets
     )
 
 
 def _is_blocked_by_finalizer(
-    plane: ControlPlane, deployment: Deployment, owned: list[ReplicaSet], new: list[ReplicaSet]
+    plane: ControlPlane, deployment: Deployment, owned: list[ReplicaSet], new_sets: list[ReplicaSet]
 ) -> bool:
     """Return whether the rollout waits for a terminating object that a finalizer keeps.
 
     A terminating ReplicaSet neither creates nor deletes pods (``syncReplicaSet``). Recreate waits
     for every old pod to reach a terminal phase, which no kubelet reports for an unscheduled one.
     """
-    if any(map(is_deleting, new)):
+    if any(map(is_deleting, new_sets)):
         return len(owned) > 1
-    old = [rs for rs in owned if rs not in new]
+    old = [rs for rs in owned if rs not in new_sets]
     return deployment.spec.strategy.type == "Recreate" and any(
         is_deleting(rs) or (is_deleting(pod) and not pod.spec.node_name)
         for rs in old
@@ -129,12 +131,12 @@ def _is_blocked_by_finalizer(
 
 
 def _deployments_stuck_scaling(plane: ControlPlane) -> list[Deployment]:
-    sets = plane.objects(ReplicaSet.kind)
-    return [each for each in plane.objects(Deployment.kind) if is_stuck_scaling(each, sets)]
+    replica_sets = plane.objects(ReplicaSet.kind)
+    return [each for each in plane.objects(Deployment.kind) if is_stuck_scaling(each, replica_sets)]
 
 
-def _may_change_replicas(seen: ApiEvent) -> bool:
-    return seen.before is None or not isinstance(seen.request, UpdateStatus)
+def _may_change_replicas(event: ApiEvent) -> bool:
+    return event.before is None or not isinstance(event.request, UpdateStatus)
 
 
 @trigger(
@@ -145,7 +147,7 @@ def _may_change_replicas(seen: ApiEvent) -> bool:
     initially=lambda plane: map(key_of, _deployments_stuck_scaling(plane)),
 )
 def deployment_was_resized_with_nothing_to_scale(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Deployment gets the size of its only active ReplicaSet, or a Recreate one has several."""
     return map(key_of, _deployments_stuck_scaling(after))
@@ -156,6 +158,7 @@ def deployment_was_resized_with_nothing_to_scale(
     source="Deployment documentation: Updating a Deployment; kubernetes pull request 138036",
     within=rounds_to_converge,
     needs=runs_controllers(DEPLOYMENT_CONTROLLER),
+    # Anomaly B20: such a Deployment takes every sync for a scaling event.
     anomaly="B20",
     unless=deployment_was_resized_with_nothing_to_scale,
 )

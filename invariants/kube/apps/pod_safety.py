@@ -1,8 +1,13 @@
 """Pod safety: at most one pod with a given name runs at a time.
 
 Source: the design proposal "Pod Safety, Consistency Guarantees". StatefulSets rely on this
-guarantee. Kubernetes keeps it only while caches never go back in time (anomaly A1) and no pod is
-force-deleted (anomaly C3). The invariants observe containers, not pod statuses.
+guarantee. The invariants observe containers, not pod statuses. Kubernetes breaks it in two known
+ways (*anomalies*):
+
+- A1: a restarted kubelet lists pods from a lagging API server, so its cache goes back in time.
+- C3: a force-deleted pod on a partitioned node keeps running beside its replacement.
+
+The trigger returns the keys of the pods with such a cause, whose violations are not reported.
 """
 
 from __future__ import annotations
@@ -30,30 +35,33 @@ RunningPods = FrozenMap[str, tuple[str, str]]
 
 @trigger("kube", sees=(ApiEvent, Notified, PodStarted), by=(KUBELET_PREFIX,), of=(Pod.kind,))
 def containers_may_outlive_pod_object(
-    before: ControlPlane, seen: ApiEvent | Notified | PodStarted, after: ControlPlane
+    before: ControlPlane, event: ApiEvent | Notified | PodStarted, after: ControlPlane
 ) -> TriggerResult:
     """A pod is removed without its kubelet's confirmation, or a kubelet is shown a deleted pod."""
-    if isinstance(seen, ApiEvent):
-        if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.obj.spec.node_name:
+    if isinstance(event, ApiEvent):
+        if event.verb != "deleted" or event.kind != Pod.kind or not event.obj.spec.node_name:
             return False
-        return seen.by != f"{KUBELET_PREFIX}{seen.obj.spec.node_name}" and (seen.key,)
-    if isinstance(seen, PodStarted):  # the list at a kubelet's start notifies no handler
-        return _is_cached_after_removal(after, seen) and (seen.pod,)
-    if not seen.process.startswith(KUBELET_PREFIX):
+        return event.by != f"{KUBELET_PREFIX}{event.obj.spec.node_name}" and (event.key,)
+    if isinstance(event, PodStarted):  # the list at a kubelet's start notifies no handler
+        return _is_cached_after_removal(after, event) and (event.pod,)
+    if not event.process.startswith(KUBELET_PREFIX):
         return False
-    return [each.key for each in seen.events if _revives_deleted_pod(after, each)]
+    return [each.key for each in event.events if _revives_deleted_pod(after, each)]
 
 
-def _is_cached_after_removal(plane: ControlPlane, seen: PodStarted) -> bool:
+def _is_cached_after_removal(plane: ControlPlane, started: PodStarted) -> bool:
     """Return whether the pod no longer exists, but its kubelet's cache shows it as live."""
-    stored = plane.object(Pod.kind, seen.pod)
-    if stored is not None and stored.metadata.uid == seen.uid:
+    stored = plane.object(Pod.kind, started.pod)
+    if stored is not None and stored.metadata.uid == started.uid:
         return False
-    shown = last_delivered(plane, KUBELET_PREFIX + seen.node, f"{Pod.kind}@{seen.node}", seen.pod)
-    return shown is not None and shown.metadata.uid == seen.uid and not is_deleting(shown)
+    cached = last_delivered(
+        plane, KUBELET_PREFIX + started.node, f"{Pod.kind}@{started.node}", started.pod
+    )
+    return cached is not None and cached.metadata.uid == started.uid and not is_deleting(cached)
 
 
 def _revives_deleted_pod(plane: ControlPlane, event: WatchEvent) -> bool:
+    """Return whether a watch event newly shows a pod as live that is gone or terminating."""
     if event.kind != Pod.kind or event.type == "DELETED" or is_deleting(event.obj):
         return False
     uid, old = event.obj.metadata.uid, event.old
@@ -73,30 +81,32 @@ def _revives_deleted_pod(plane: ControlPlane, event: WatchEvent) -> bool:
     only=Only(verbs=("deleted",)),
 )
 def pod_name_runs_on_at_most_one_node(
-    running: RunningPods, seen: PodStarted | PodStopped | ApiEvent
+    running: RunningPods, event: PodStarted | PodStopped | ApiEvent
 ) -> Generator[str, None, RunningPods]:
     """Two nodes never run pods with the same name at the same time.
 
     A force-deleted pod no longer counts: the deletion asserts that it has stopped.
     """
-    if isinstance(seen, ApiEvent):
-        current = running.get(seen.key)
-        is_gone = seen.verb == "deleted" and seen.kind == Pod.kind
+    if isinstance(event, ApiEvent):
+        current = running.get(event.key)
+        is_gone = event.verb == "deleted" and event.kind == Pod.kind
         return (
-            running.discard(seen.key) if is_gone and current and current[1] == seen.uid else running
+            running.discard(event.key)
+            if is_gone and current and current[1] == event.uid
+            else running
         )
-    current = running.get(seen.pod)
-    if isinstance(seen, PodStopped):
-        is_same = current == (seen.node, seen.uid)
-        return running.discard(seen.pod) if is_same else running
-    if current is not None and current[0] != seen.node:
+    current = running.get(event.pod)
+    if isinstance(event, PodStopped):
+        is_same = current == (event.node, event.uid)
+        return running.discard(event.pod) if is_same else running
+    if current is not None and current[0] != event.node:
         node, uid = current
         yield with_subject(
-            seen.pod,
-            f"{seen.sentence()}, but node {node} is still running a pod with the same name, "
-            f"{seen.pod} ({uid})",
+            event.pod,
+            f"{event.sentence()}, but node {node} is still running a pod with the same name, "
+            f"{event.pod} ({uid})",
         )
-    return running.set(seen.pod, (seen.node, seen.uid))
+    return running.set(event.pod, (event.node, event.uid))
 
 
 @transition(
@@ -110,12 +120,13 @@ def pod_name_runs_on_one_node_despite_force_delete(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodStarted, ...]
 ) -> Iterator[str]:
     """Two nodes never run pods with the same name at the same time, even after a force deletion."""
-    for seen in observed:
+    for started in observed:
         for node, machine in after.machines.items():
-            for sandbox in machine.pods.values() if node != seen.node else ():
-                if sandbox.key == seen.pod and sandbox.state != "stopped":
+            for sandbox in machine.pods.values() if node != started.node else ():
+                if sandbox.key == started.pod and sandbox.state != "stopped":
                     yield with_subject(
-                        seen.pod,
-                        f"{seen.sentence()}, but node {node} is still running a pod with the same "
-                        f"name, {seen.pod} ({sandbox.uid})",
+                        started.pod,
+                        f"{started.sentence()}, but node {node} "
+                        f"is still running a pod with the same "
+                        f"name, {started.pod} ({sandbox.uid})",
                     )

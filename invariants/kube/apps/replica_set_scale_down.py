@@ -53,17 +53,18 @@ def replicaset_deletes_pending_pods_first(
 ) -> Iterator[str]:
     """A ReplicaSet deletes a running pod only if spec.replicas pods remain that are not pending."""
     for write in awaited_writes(before, observed, replaced, deleted):
+        # The controller's cache may be stale, so consider every version that it can have seen.
         owners, victim = write.owners(ReplicaSet.kind), write.versions(Pod.kind, write.seen.key)
         if not owners or not victim.certainly(lambda pod: pod.status.phase == "Running"):
             continue
         rs = owners[0]
-        left = sum(
+        remaining = sum(
             any(_has_started(pod) and may_belong_to(pod, rs) for pod in versions)
             for versions in write.others(Pod.kind)
         )
-        if left < min(each.spec.replicas for each in owners):
+        if remaining < min(each.spec.replicas for each in owners):
             yield (
                 f"{write.seen.sentence()}: deleting this running pod leaves ReplicaSet "
-                f"{key_of(rs)} with {format_count(left, 'running pod')}, but "
+                f"{key_of(rs)} with {format_count(remaining, 'running pod')}, but "
                 f"spec.replicas={rs.spec.replicas}"
             )

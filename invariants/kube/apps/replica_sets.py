@@ -36,11 +36,13 @@ from wavetank.model.interface import Action
     within=rounds_to_converge,
     needs=runs_controllers(REPLICA_SET_CONTROLLER),
     ghosts=(missed_wakeups,),
+    # Anomaly B16: a new pod that is deleted while the controller's watch is broken is not replaced.
+    # Runs with that cause are not reported.
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
 def replicaset_converges_to_desired_replicas(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """Every ReplicaSet eventually has exactly spec.replicas active pods.
 
@@ -48,7 +50,7 @@ def replicaset_converges_to_desired_replicas(
     """
     pods = plane.objects("Pod")
     for rs in plane.objects("ReplicaSet"):
-        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in asleep:
+        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in missed_keys:
             continue
         owned = [pod for pod in pods if is_active(pod) and is_controlled_by(pod, rs)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
@@ -61,15 +63,17 @@ def replicaset_converges_to_desired_replicas(
 
 
 def is_scale_down_deletion(seen: ApiEvent) -> bool:
+    """Return whether the write is a DELETE by the ReplicaSet controller."""
     return seen.by == "replicaset-controller" and isinstance(seen.request, Delete)
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> TriggerResult:
+def pod_was_orphaned(before: ControlPlane, event: ApiEvent, after: ControlPlane) -> TriggerResult:
     """A pod lost its controller, which a stale cache may still show."""
-    if seen.kind != Pod.kind or seen.before is None or controller_of(seen.obj) is not None:
+    if event.kind != Pod.kind or event.before is None or controller_of(event.obj) is not None:
         return False
-    return controller_of(seen.before) is not None and (seen.uid,)
+    # The result names the pod whose violations are not reported, or is False.
+    return controller_of(event.before) is not None and (event.uid,)
 
 
 @transition(
@@ -77,6 +81,7 @@ def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) 
     source="kubernetes/kubernetes pull request 138818",
     sees=(ApiEvent,),
     only=Only(requests=(Delete,)),
+    # Anomaly B15: with a stale cache, a scale-down deletes a pod that is already an orphan.
     anomaly="B15",
     unless=pod_was_orphaned,
 )
@@ -84,11 +89,12 @@ def replicaset_never_deletes_orphaned_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The ReplicaSet controller does not delete a pod that has been orphaned."""
-    for seen in observed:
-        if is_scale_down_deletion(seen) and controller_of(seen.before or seen.obj) is None:
+    for event in observed:
+        if is_scale_down_deletion(event) and controller_of(event.before or event.obj) is None:
             yield with_subject(
-                seen.uid,
-                f"{seen.by} deletes pod {seen.key}, which has been orphaned and no longer belongs "
+                event.uid,
+                f"{event.by} deletes pod {event.key}, which "
+                f"has been orphaned and no longer belongs "
                 "to the ReplicaSet",
             )
 
@@ -98,6 +104,7 @@ def replicaset_never_deletes_orphaned_pod(
     source="replica_set.go: reportSortingDeletionAgeRatioMetric",
     sees=(ApiEvent,),
     only=Only(requests=(Delete,)),
+    # Anomaly B17: this division by zero crashes kube-controller-manager.
     anomaly="B17",
     needs=lambda plane: not has_real_components(plane),
 )
@@ -110,16 +117,20 @@ def replicaset_scale_down_has_nonzero_pod_age(
     so most of its runs violate this where a real cluster would not. A real controller is judged by
     whether it crashes.
     """
-    for seen in filter(is_scale_down_deletion, observed):
-        pod = seen.before or seen.obj
+    for event in filter(is_scale_down_deletion, observed):
+        pod = event.before or event.obj
         owner = controller_of(pod)
         if owner is None or not pod.status.ready:
             continue
         rs = before.object("ReplicaSet", f"{pod.metadata.namespace}/{owner.name}")
         pods = (each for each in before.objects(Pod.kind) if has_controller_uid(each, owner.uid))
         created = [e.metadata.creation_timestamp for e in pods if is_active(e) and e.status.ready]
-        if rs and rs.spec.replicas and max(created, default=None) == process_clock(before, seen.by):
+        if (
+            rs
+            and rs.spec.replicas
+            and max(created, default=None) == process_clock(before, event.by)
+        ):
             yield (
-                f"{seen.by} deletes the ready pod {seen.key} while the youngest ready pod of "
+                f"{event.by} deletes the ready pod {event.key} while the youngest ready pod of "
                 f"ReplicaSet {key_of(rs)} has an age of zero; the real controller divides by it"
             )

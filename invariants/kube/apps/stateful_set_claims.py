@@ -42,12 +42,12 @@ def statefulset_creates_pods_with_their_claims(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A StatefulSet's new pod mounts a claim of its own for each volumeClaimTemplate."""
-    for seen in observed:
+    for event in observed:
         for owner in before.objects(StatefulSet.kind):  # the templates are immutable
-            if is_controlled_by(seen.obj, owner):
-                for key in claim_keys_for(owner, parse_ordinal(seen.key)):
-                    if key not in claim_keys(seen.obj):
-                        yield f"{seen.sentence()} without a volume for its claim {key}"
+            if is_controlled_by(event.obj, owner):
+                for key in claim_keys_for(owner, parse_ordinal(event.key)):
+                    if key not in claim_keys(event.obj):
+                        yield f"{event.sentence()} without a volume for its claim {key}"
 
 
 @ghost(
@@ -58,10 +58,10 @@ def statefulset_creates_pods_with_their_claims(
     only=Only(verbs=("created",)),
 )
 def claims_ever_stored(
-    keys: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    keys: frozenset[str], before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
     """The keys of all claims that have existed in the run."""
-    return keys | {seen.key}
+    return keys | {event.key}
 
 
 @eventually(
@@ -72,17 +72,17 @@ def claims_ever_stored(
     ghosts=(claims_ever_stored,),
 )
 def statefulset_eventually_creates_claims(
-    plane: ControlPlane, stored: frozenset[str]
+    plane: ControlPlane, created_keys: frozenset[str]
 ) -> Iterator[str]:
     """A StatefulSet creates the claims that its pods mount, before or after those pods."""
     for owner in plane.objects(StatefulSet.kind):
         if is_deleting(owner) or has_quota_on(plane, owner.metadata.namespace, "storage", "claims"):
             continue
         pods = pods_owned_by_set(plane, owner)
-        for number in (each for each in desired_ordinals(owner) if each in pods):
-            for key in claim_keys_for(owner, number):
-                if key in claim_keys(pods[number]) and key not in stored:
-                    yield f"claim {key} of pod {key_of(pods[number])} has never been created"
+        for ordinal in (each for each in desired_ordinals(owner) if each in pods):
+            for key in claim_keys_for(owner, ordinal):
+                if key in claim_keys(pods[ordinal]) and key not in created_keys:
+                    yield f"claim {key} of pod {key_of(pods[ordinal])} has never been created"
 
 
 @transition(
@@ -100,14 +100,14 @@ def statefulset_does_not_own_claims_of_other_controllers(
 
     The claim would outlive that controller, because it is collected only with its last owner.
     """
-    for seen in observed:
-        manager = controller_of(seen.before)
-        if manager is None or controller_of(seen.obj) != manager:
+    for event in observed:
+        controller = controller_of(event.before)
+        if controller is None or controller_of(event.obj) != controller:
             continue
-        known = {each.uid for each in seen.before.metadata.owner_references}
-        for added in seen.obj.metadata.owner_references:
-            if added.uid not in known:
+        old_owner_uids = {each.uid for each in event.before.metadata.owner_references}
+        for added in event.obj.metadata.owner_references:
+            if added.uid not in old_owner_uids:
                 yield (
-                    f"{seen.sentence()}: {added.kind} {added.name} becomes an owner of the claim, "
-                    f"although {manager.kind} {manager.name} controls it"
+                    f"{event.sentence()}: {added.kind} {added.name} becomes an owner of the claim, "
+                    f"although {controller.kind} {controller.name} controls it"
                 )

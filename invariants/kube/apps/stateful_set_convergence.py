@@ -1,7 +1,15 @@
-"""StatefulSets converge, and the known anomalies that keep them from it.
+"""StatefulSets converge, except in the known cases (*anomalies*) listed here.
 
 Source: Kubernetes documentation (StatefulSets). These invariants read the stored state. A pod is
 *broken* if it has an old revision, is not ready, and can never stay ready.
+
+- C1: an OrderedReady StatefulSet keeps waiting for a broken pod after its template is fixed.
+- C11: a Parallel one counts a broken pod against maxUnavailable, and never replaces it.
+- C6: the partition counts from the start ordinal, so some pods are not updated.
+- C9: an adopted pod never gets the volume of an additional claim template.
+- C10: the controller waits for an old claim to be deleted, but does not watch claims.
+
+Each has a trigger (``unless``) that records its cause. Violations with that cause are not reported.
 """
 
 from __future__ import annotations
@@ -92,7 +100,7 @@ def waits_for_a_stale_claim(
 
 
 def _sets_expected_to_converge(
-    plane: ControlPlane, asleep: MissedKeys, waiting: frozenset[str]
+    plane: ControlPlane, missed_keys: MissedKeys, waiting: frozenset[str]
 ) -> list[StatefulSet]:
     """Return the live StatefulSets that do not wait for a sync that may never come."""
     return [
@@ -100,7 +108,7 @@ def _sets_expected_to_converge(
         for owner in plane.objects(StatefulSet.kind)
         if not is_deleting(owner)
         and key_of(owner) not in waiting
-        and (STATEFUL_SET_CONTROLLER, key_of(owner)) not in asleep
+        and (STATEFUL_SET_CONTROLLER, key_of(owner)) not in missed_keys
     ]
 
 
@@ -117,14 +125,16 @@ def _unhealthy_pods(plane: ControlPlane, owner: StatefulSet) -> list[Pod]:
     ghosts=(missed_wakeups, waits_for_a_stale_claim),
 )
 def statefulset_converges(
-    plane: ControlPlane, asleep: MissedKeys = frozenset(), waiting: frozenset[str] = frozenset()
+    plane: ControlPlane,
+    missed_keys: MissedKeys = frozenset(),
+    waiting: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A StatefulSet eventually has one pod for each ordinal, at the right revision, and says so.
 
     Other invariants cover a StatefulSet with a broken pod (anomalies C1 and C11), and one whose
     last sync waited for an old claim to be deleted (anomaly C10).
     """
-    for owner in _sets_expected_to_converge(plane, asleep, waiting):
+    for owner in _sets_expected_to_converge(plane, missed_keys, waiting):
         if not _unhealthy_pods(plane, owner):
             yield from _find_convergence_errors(plane, owner)
 
@@ -133,6 +143,7 @@ def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:
     """Return whether something outside the controller keeps the StatefulSet from converging."""
     if is_deleting(owner) or not can_be_ready(plane, owner) or _lacks_storage_class(plane, owner):
         return True
+    # A label value has at most 63 characters, of which the revision's hash suffix takes up to 11.
     if len(owner.metadata.name) > 52 or "." in owner.metadata.name:
         return True  # its pods' revision label or hostname is invalid
     if outlasts_recovery(owner.spec.min_ready_seconds):
@@ -140,10 +151,10 @@ def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:
     namespace, pods = owner.metadata.namespace, pods_owned_by_set(plane, owner)
     if owner.spec.volume_claim_templates and has_quota_on(plane, namespace, ".storage", "claims"):
         return True
-    for number in desired_ordinals(owner):
-        if number not in pods and _is_pod_name_taken(plane, owner, number):
+    for ordinal in desired_ordinals(owner):
+        if ordinal not in pods and _is_pod_name_taken(plane, owner, ordinal):
             return True
-        for key in claim_keys_for(owner, number):
+        for key in claim_keys_for(owner, ordinal):
             claim = plane.object(PersistentVolumeClaim.kind, key)
             if claim is not None and is_deleting(claim):
                 return True
@@ -173,24 +184,24 @@ def _has_update_revision(pod: Pod, owner: StatefulSet) -> bool:
 def _find_convergence_errors(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
     if _is_blocked_externally(plane, owner):
         return
-    pods, wanted = pods_owned_by_set(plane, owner), desired_ordinals(owner)
-    for number in wanted:
-        pod = pods.get(number)
+    pods, desired = pods_owned_by_set(plane, owner), desired_ordinals(owner)
+    for ordinal in desired:
+        pod = pods.get(ordinal)
         if pod is None:
-            yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{number}"
-        elif number in ordinals_to_update(owner) and not _has_update_revision(pod, owner):
+            yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{ordinal}"
+        elif ordinal in ordinals_to_update(owner) and not _has_update_revision(pod, owner):
             yield (
                 f"pod {key_of(pod)} has not been updated to the current template of StatefulSet "
                 f"{key_of(owner)}"
             )
-    for number in sorted(pods.keys() - set(wanted)):
+    for ordinal in sorted(pods.keys() - set(desired)):
         yield (
-            f"surplus pod {key_of(pods[number])} still exists, although its StatefulSet has "
+            f"surplus pod {key_of(pods[ordinal])} still exists, although its StatefulSet has "
             f"spec.replicas={owner.spec.replicas}"
         )
     counts = (
         expected_status_counts(owner, list(pods.values()), plane.clock)
-        if pods or not wanted
+        if pods or not desired
         else {}
     )
     counts["replicas"] = len(pods)
@@ -204,9 +215,9 @@ def _find_convergence_errors(plane: ControlPlane, owner: StatefulSet) -> Iterato
             )
 
 
-def _is_pod_name_taken(plane: ControlPlane, owner: StatefulSet, number: int) -> bool:
+def _is_pod_name_taken(plane: ControlPlane, owner: StatefulSet, ordinal: int) -> bool:
     """Return whether a pod has this ordinal's name. If not owned, it blocks the StatefulSet."""
-    key = f"{owner.metadata.namespace}/{owner.metadata.name}-{number}"
+    key = f"{owner.metadata.namespace}/{owner.metadata.name}-{ordinal}"
     return plane.object(Pod.kind, key) is not None
 
 
@@ -218,13 +229,13 @@ def _lacks_storage_class(plane: ControlPlane, owner: StatefulSet) -> bool:
         return False  # here pods start even if their claims are unbound
     spec, name, namespace = owner.spec, owner.metadata.name, owner.metadata.namespace
     for template in spec.volume_claim_templates:
-        for number in range(spec.start, spec.start + spec.replicas):
-            key = f"{namespace}/{template['metadata']['name']}-{name}-{number}"
+        for ordinal in range(spec.start, spec.start + spec.replicas):
+            key = f"{namespace}/{template['metadata']['name']}-{name}-{ordinal}"
             claim = plane.object(PersistentVolumeClaim.kind, key)
             if claim is None or claim.status.phase == "Bound":
                 continue
-            wanted = claim.spec.storage_class_name
-            if wanted and plane.object(StorageClass.kind, wanted) is None:
+            class_name = claim.spec.storage_class_name
+            if class_name and plane.object(StorageClass.kind, class_name) is None:
                 return True
     return False
 
@@ -252,12 +263,12 @@ def _missing_claims(owner: StatefulSet, pod: Pod) -> Iterator[str]:
     ghosts=(missed_wakeups,),
 )
 def statefulset_scales_up_after_pvc_deletion(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A StatefulSet that is scaled down and up again gets all its pods, even if claims were
     deleted.
     """
-    for owner in _sets_expected_to_converge(plane, asleep, frozenset()):
+    for owner in _sets_expected_to_converge(plane, missed_keys, frozenset()):
         policy = owner.spec.persistent_volume_claim_retention_policy
         deletes_claims = owner.spec.volume_claim_templates and policy.when_scaled == "Delete"
         if deletes_claims and not _unhealthy_pods(plane, owner):
@@ -277,14 +288,23 @@ def _is_old_and_unready(pod: Pod, owner: StatefulSet) -> bool:
 def _sets_with_unready_old_pod(
     plane: ControlPlane, seen: ApiEvent | None, *, ordered: bool
 ) -> Iterator[str]:
-    """Yield the StatefulSets of one policy that have an unready pod of an old revision."""
+    """Yield the StatefulSets of one policy that have an unready pod of an old revision.
+
+    Only those that the write ``seen`` concerns are examined, or all if it is None.
+    """
     owners: Iterable[Any] = ()
     if seen is None:
         owners = plane.objects(StatefulSet.kind)
     elif seen.kind == StatefulSet.kind:
         owners = (seen.obj,)
-    elif seen.kind == Pod.kind and (by := controller_of(seen.obj)) and by.kind == StatefulSet.kind:
-        owners = filter(None, [plane.object(by.kind, f"{seen.obj.metadata.namespace}/{by.name}")])
+    elif (
+        seen.kind == Pod.kind
+        and (owner_ref := controller_of(seen.obj))
+        and owner_ref.kind == StatefulSet.kind
+    ):
+        owners = filter(
+            None, [plane.object(owner_ref.kind, f"{seen.obj.metadata.namespace}/{owner_ref.name}")]
+        )
     for owner in owners:
         if is_ordered_ready(owner) == ordered:
             pods = (
@@ -371,6 +391,7 @@ def statefulset_parallel_recovers_from_bad_template(plane: ControlPlane) -> Iter
 
 
 def _keys_if_partition_offset(owner: StatefulSet) -> list[str]:
+    """Return the StatefulSet's key in a list if it has a start ordinal and a rollingUpdate."""
     return [key_of(owner)] if owner.spec.start and owner.spec.update_strategy.rolling_update else []
 
 
@@ -399,20 +420,22 @@ def statefulset_has_start_ordinal(
     ghosts=(missed_wakeups, waits_for_a_stale_claim),
 )
 def statefulset_updates_all_ordinals_from_partition(
-    plane: ControlPlane, asleep: MissedKeys = frozenset(), waiting: frozenset[str] = frozenset()
+    plane: ControlPlane,
+    missed_keys: MissedKeys = frozenset(),
+    waiting: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A rolling update reaches every pod whose ordinal is at least the partition."""
-    for owner in _sets_expected_to_converge(plane, asleep, waiting):
+    for owner in _sets_expected_to_converge(plane, missed_keys, waiting):
         update = owner.spec.update_strategy.rolling_update
         if update is None or not update.partition:
             continue
         if _unhealthy_pods(plane, owner) or _is_blocked_externally(plane, owner):
             continue
-        for number, pod in pods_owned_by_set(plane, owner).items():
-            if number >= update.partition and not _has_update_revision(pod, owner):
+        for ordinal, pod in pods_owned_by_set(plane, owner).items():
+            if ordinal >= update.partition and not _has_update_revision(pod, owner):
                 yield with_subject(
                     key_of(owner),
-                    f"pod {key_of(pod)} has not been updated, although its ordinal {number} is at "
+                    f"pod {key_of(pod)} has not been updated, although its ordinal {ordinal} is at "
                     f"or above partition={update.partition}",
                 )
 

@@ -26,9 +26,9 @@ from wavetank.model.interface import Action
 )
 def hpa_eventually_reports_able_to_scale(plane: ControlPlane) -> Iterator[str]:
     """Every autoscaler eventually reports whether it is able to scale."""
-    for scaler in plane.objects(HorizontalPodAutoscaler.kind):
-        if condition(scaler.status.conditions, "AbleToScale") is None:
-            yield f"HorizontalPodAutoscaler {key_of(scaler)} has no AbleToScale condition"
+    for hpa in plane.objects(HorizontalPodAutoscaler.kind):
+        if condition(hpa.status.conditions, "AbleToScale") is None:
+            yield f"HorizontalPodAutoscaler {key_of(hpa)} has no AbleToScale condition"
 
 
 @transition(
@@ -36,12 +36,13 @@ def hpa_eventually_reports_able_to_scale(plane: ControlPlane) -> Iterator[str]:
     source="API conventions: generation",
     sees=(ApiEvent,),
     of=(HorizontalPodAutoscaler.kind,),
+    # Anomaly L20: before Kubernetes 1.37, an autoscaler has no generation.
     anomaly="L20",
 )
 def hpa_generation_counts_spec_changes(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """An autoscaler's generation grows with its spec, so that clients can detect a stale status."""
-    for event, was, now in updated_objects(observed):
-        if was.spec != now.spec and was.metadata.generation == now.metadata.generation:
+    for event, old, new in updated_objects(observed):
+        if old.spec != new.spec and old.metadata.generation == new.metadata.generation:
             yield f"{event.sentence()}: the spec changed, but metadata.generation did not"

@@ -50,40 +50,48 @@ def scaling_rules_of(scaler: Any, direction: str) -> Any:
 def check_scaling(
     plane: ControlPlane, observed: ApiEvents, overtaken: frozenset[str], objection: ScalingCheck
 ) -> Iterator[str]:
-    """Yield each change of replicas that every stored and delivered autoscaler forbids."""
-    for seen in observed:
-        was, now = seen.before.spec.replicas, seen.obj.spec.replicas
-        if was == now or not decided_on_delivered_state(plane, seen.by, overtaken):
+    """Yield each change of replicas that the autoscaler forbids, as stored and as cached.
+
+    ``objection`` returns why an autoscaler forbids a write. ``overtaken`` names the processes that
+    received an event in the middle of a sync. Their writes are skipped, because they may have
+    decided on older objects.
+    """
+    for event in observed:
+        old, new = event.before.spec.replicas, event.obj.spec.replicas
+        if old == new or not decided_on_delivered_state(plane, event.by, overtaken):
             continue
         objects = (
             *plane.objects(HPA_KIND),
             *plane.objects(Pod.kind),
-            *delivered_objects(plane, seen.by),
+            *delivered_objects(plane, event.by),
         )
         scalers = [
-            e for e in objects if e.kind == HPA_KIND and scale_target_of(e) == (seen.kind, seen.key)
+            e
+            for e in objects
+            if e.kind == HPA_KIND and scale_target_of(e) == (event.kind, event.key)
         ]
-        reasons = [objection(seen, each, objects) for each in scalers]
+        reasons = [objection(event, each, objects) for each in scalers]
         if reasons and all(reasons):
             yield (
-                f"HorizontalPodAutoscaler {key_of(scalers[0])} scaled {seen.kind} {seen.key} from "
-                f"{was} to {now} replicas, although {reasons[0]}"
+                f"HorizontalPodAutoscaler {key_of(scalers[0])} "
+                f"scaled {event.kind} {event.key} from "
+                f"{old} to {new} replicas, although {reasons[0]}"
             )
 
 
 def is_scale_down_by_metrics(seen: ApiEvent, scaler: Any) -> bool:
-    """Return whether the write removes replicas, and not because there are too many."""
+    """Return whether the write ``seen`` removes replicas that are within maxReplicas."""
     return bool(seen.obj.spec.replicas < seen.before.spec.replicas <= scaler.spec.max_replicas)
 
 
-def _exceeded_limit_reason(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
-    was, now = seen.before.spec.replicas, seen.obj.spec.replicas
-    least, most = scaler.spec.min_replicas, scaler.spec.max_replicas
-    if not least <= now <= most:
-        return f"it has minReplicas={least} and maxReplicas={most}"
-    direction = "scaleUp" if now > was else "scaleDown"
+def _exceeded_limit_reason(event: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
+    old, new = event.before.spec.replicas, event.obj.spec.replicas
+    minimum, maximum = scaler.spec.min_replicas, scaler.spec.max_replicas
+    if not minimum <= new <= maximum:
+        return f"it has minReplicas={minimum} and maxReplicas={maximum}"
+    direction = "scaleUp" if new > old else "scaleDown"
     is_disabled = scaling_rules_of(scaler, direction).get("selectPolicy") == "Disabled"
-    return f"{direction} is disabled" if is_disabled and least <= was <= most else ""
+    return f"{direction} is disabled" if is_disabled and minimum <= old <= maximum else ""
 
 
 @transition(
@@ -99,21 +107,23 @@ def hpa_scales_within_its_limits(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    overtaken: frozenset[str],
+    stale_processes: frozenset[str],
 ) -> Iterator[str]:
     """An autoscaler sets replicas between minReplicas and maxReplicas.
 
     Within that range, it does not scale in a direction whose selectPolicy is Disabled.
     """
-    yield from check_scaling(before, observed, overtaken, _exceeded_limit_reason)
+    yield from check_scaling(before, observed, stale_processes, _exceeded_limit_reason)
 
 
-def _unavailable_metric_reason(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
-    for metric in scaler.spec.metrics if is_scale_down_by_metrics(seen, scaler) else ():
+def _unavailable_metric_reason(event: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
+    for metric in scaler.spec.metrics if is_scale_down_by_metrics(event, scaler) else ():
         kind = metric.get("type", "")
+        # A metric's fields are under its type in lower camel case, such as containerResource.
         source = metric.get(kind[:1].lower() + kind[1:]) or {}
         name = source.get("name") or (source.get("metric") or {}).get("name")
-        measured = scaler if kind == "External" else seen.before
+        measured = scaler if kind == "External" else event.before
+        # In the model, a metric is available if an annotation declares its load or usage.
         if f"{LOAD_PREFIX}{name}" not in measured.metadata.annotations and not any(
             f"{USAGE_PREFIX}{name}" in each.metadata.annotations for each in objects
         ):
@@ -134,7 +144,7 @@ def hpa_scales_down_only_with_all_metrics(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    overtaken: frozenset[str],
+    stale_processes: frozenset[str],
 ) -> Iterator[str]:
     """While any of its metrics is unavailable, an autoscaler scales down only to maxReplicas."""
-    yield from check_scaling(before, observed, overtaken, _unavailable_metric_reason)
+    yield from check_scaling(before, observed, stale_processes, _unavailable_metric_reason)

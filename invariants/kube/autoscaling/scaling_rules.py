@@ -65,6 +65,7 @@ def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
     """Return whether the autoscaler's ``behavior`` lets it reach maxReplicas in five minutes."""
     rules = (scaler.spec.behavior or {}).get("scaleUp") or {}
     period = max((each["periodSeconds"] for each in rules.get("policies") or ()), default=0)
+    # At worst, each period adds one pod. A period within the 15 s between syncs adds no delay.
     steps = scaler.spec.max_replicas - 1 if period > 15 else 0
     delay = (rules.get("stabilizationWindowSeconds") or 0) + period * steps
     return rules.get("selectPolicy") != "Disabled" and delay <= 300
@@ -90,8 +91,10 @@ def target_utilization_of(scaler: HorizontalPodAutoscaler) -> int | None:
 
 
 def pods_of_scale_target(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
-    nearby = (pod for pod in pods if pod.metadata.namespace == target.metadata.namespace)
-    return [pod for pod in nearby if selector_matches(target.spec.selector, pod.metadata.labels)]
+    in_namespace = (pod for pod in pods if pod.metadata.namespace == target.metadata.namespace)
+    return [
+        pod for pod in in_namespace if selector_matches(target.spec.selector, pod.metadata.labels)
+    ]
 
 
 def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:
@@ -111,16 +114,17 @@ def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:
     initially=lambda plane: _scalers_with_short_window(plane.objects(HorizontalPodAutoscaler.kind)),
 )
 def downscale_window_is_short(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """An autoscaler's scale-down window is shorter than the wait for a pod's first CPU sample."""
-    return seen.kind == HorizontalPodAutoscaler.kind and _scalers_with_short_window((seen.obj,))
+    return event.kind == HorizontalPodAutoscaler.kind and _scalers_with_short_window((event.obj,))
 
 
 @eventually(
     "kube",
     source=f"{HPA_DOCS}",
     within=rounds_to_converge,
+    # Anomaly L4: without a scale-down window, an autoscaler flaps.
     anomaly="L4",
     unless=downscale_window_is_short,
 )
@@ -146,25 +150,30 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         if target is None or goal is None or not target.spec.replicas:
             continue
         selected = pods_of_scale_target(target, pods)
-        used = cpu_utilization(target, selected)
+        utilization = cpu_utilization(target, selected)
         all_ready = (
             all(pod.status.ready for pod in selected) and len(selected) == target.spec.replicas
         )
-        if used is None or not all_ready or any(map(is_deleting, selected)):
+        if utilization is None or not all_ready or any(map(is_deleting, selected)):
             continue
         if shares_scale_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
         replicas, spec = target.spec.replicas, scaler.spec
-        too_few = used * 10 > goal * 11 + 10 and replicas < spec.max_replicas
+        # Above the 10% tolerance, with one percentage point for rounding.
+        too_few = utilization * 10 > goal * 11 + 10 and replicas < spec.max_replicas
         too_few = too_few and _scales_up_promptly(scaler)
-        fewer_would_do = (used + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
+        # The load fits on one replica fewer and is below the tolerance, with two points for
+        # rounding.
+        fewer_would_do = (utilization + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
         if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
-            what = (
+            description = (
                 f"{reference.kind} {key} stays at {format_count(replicas, 'replica')} with "
-                f"{used}% CPU utilization"
+                f"{utilization}% CPU utilization"
             )
             key = key_of(scaler)
-            yield with_subject(key, f"{what}, but HorizontalPodAutoscaler {key} targets {goal}%")
+            yield with_subject(
+                key, f"{description}, but HorizontalPodAutoscaler {key} targets {goal}%"
+            )
 
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
@@ -173,12 +182,12 @@ USER_UPDATES = Only(verbs=("updated",), writers=(KUBECTL,))
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=SCALABLE_KINDS, only=USER_UPDATES)
 def user_set_the_replicas(
-    found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    previous: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether the last write by a user set spec.replicas, or was an apply that may drop it."""
-    request = seen.request
+    request = event.request
     if isinstance(request, Update):
-        return bool(request.obj.spec.replicas == seen.obj.spec.replicas)
+        return bool(request.obj.spec.replicas == event.obj.spec.replicas)
     if isinstance(request, Patch):
         return request.type == "apply" or "replicas" in str(request.body)
     return not isinstance(request, Delete)
@@ -190,6 +199,7 @@ def user_set_the_replicas(
     sees=(ApiEvent,),
     of=SCALABLE_KINDS,
     only=USER_UPDATES,
+    # Anomaly B12: reapplying a manifest resets the replicas that the autoscaler has set.
     anomaly="B12",
     unless=user_set_the_replicas,
 )

@@ -45,24 +45,28 @@ def _active_job_keys(cron: CronJob) -> set[str]:
 
 @ghost("kube", start=lambda plane: KnownJobs(), sees=(Answered,), by=(CRON_JOB_CONTROLLER,))
 def jobs_handled_since_last_error(
-    known: KnownJobs, before: ControlPlane, seen: Answered, after: ControlPlane
+    handled_jobs: KnownJobs, before: ControlPlane, answered: Answered, after: ControlPlane
 ) -> KnownJobs:
     """The Jobs that the CronJob controller has created, found or deleted since its last error.
 
     After an error or a restart, Kubernetes can fail to record them in the status.
     """
-    request, response = seen.request, seen.response
+    request, response = answered.request, answered.response
     is_absent = isinstance(request, Get) and response.code == 404
     is_error = not (response.ok or is_absent or response.reason == "AlreadyExists")
     if is_error or may_have_restarted(after):
         return KnownJobs()
     if isinstance(request, Create) and isinstance(request.obj, Job):
-        return known.set(key_of(request.obj), None)
+        return handled_jobs.set(key_of(request.obj), None)
     if isinstance(request, Delete) and request.kind == Job.kind:
-        job = last_delivered(before, seen.process, Job.kind, request.key)
-        time = job and job.status.completion_time
-        return known.set(request.key, time) if time else known.discard(request.key)
-    return known
+        job = last_delivered(before, answered.process, Job.kind, request.key)
+        completed_at = job and job.status.completion_time
+        return (
+            handled_jobs.set(request.key, completed_at)
+            if completed_at
+            else handled_jobs.discard(request.key)
+        )
+    return handled_jobs
 
 
 @transition(
@@ -72,6 +76,8 @@ def jobs_handled_since_last_error(
     of=(Job.kind,),
     only=Only(verbs=("created",), writers=(CRON_JOB_CONTROLLER,)),
     ghosts=(versions_replaced_during_syncs, jobs_handled_since_last_error),
+    # Anomaly T22: after a lost response, a CronJob never records its Job as active, and starts the
+    # next one beside it.
     anomaly="T22",
     unless=job_was_read_without_namespace,
 )
@@ -81,7 +87,7 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     replaced: ReplacedVersions,
-    known: KnownJobs,
+    handled_jobs: KnownJobs,
 ) -> Iterator[str]:
     """With concurrencyPolicy=Forbid, a CronJob creates no Job while another is unfinished."""
     for write in awaited_writes(before, observed, replaced):
@@ -97,9 +103,11 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
                 or terminal_condition(job.status)
             ):
                 continue
+            # One entry for each version of the CronJob that the controller can have seen.
             is_listed = [key in _active_job_keys(each) for each in owners]
-            if all(is_listed) or (key in known and not any(is_listed)):
+            if all(is_listed) or (key in handled_jobs and not any(is_listed)):
                 yield with_subject(
+                    # Anomaly T22 can explain only a Job that is missing from status.active.
                     None if any(is_listed) else job.metadata.name,
                     f"{write.seen.sentence()}, although Job {key} has not finished and CronJob "
                     f"{key_of(cron)} has concurrencyPolicy=Forbid",
@@ -120,36 +128,43 @@ def cronjob_records_last_successful_time(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     replaced: ReplacedVersions,
-    known: KnownJobs,
+    handled_jobs: KnownJobs,
 ) -> Iterator[str]:
     """lastSuccessfulTime accounts for a completed Job that is deleted and no longer active.
 
     With concurrencyPolicy=Replace, a Job may complete just as it is being replaced.
     """
     for write in awaited_writes(before, observed, replaced):
-        seen, cron = write.seen, write.seen.obj
+        event, cron = write.seen, write.seen.obj
         if cron.spec.concurrency_policy == "Replace":
             continue
-        for key in sorted(_active_job_keys(seen.before) - _active_job_keys(cron)):
-            job, completed = write.versions(Job.kind, key), known.get(key)
-            if all(e and e.status.completion_time and is_controlled_by(e, cron) for e in job.each):
-                completed = min(each.status.completion_time for each in job)
-            is_gone = job.stored is None or is_deleting(job.stored)
+        for key in sorted(_active_job_keys(event.before) - _active_job_keys(cron)):
+            job_versions, completed = write.versions(Job.kind, key), handled_jobs.get(key)
+            if all(
+                e and e.status.completion_time and is_controlled_by(e, cron)
+                for e in job_versions.each
+            ):
+                completed = min(each.status.completion_time for each in job_versions)
+            is_gone = job_versions.stored is None or is_deleting(job_versions.stored)
             if is_gone and completed and (cron.status.last_successful_time or 0) < completed:
                 yield (
-                    f"{seen.sentence()}: Job {key} completed at {format_time(completed)} and is no "
+                    f"{event.sentence()}: Job {key} completed "
+                    f"at {format_time(completed)} and is no "
                     "longer active, but status.lastSuccessfulTime does not record that"
                 )
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("deleted",)))
 def job_was_deleted_unseen_by_its_cronjob(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Job is deleted as an orphan, or before it was delivered. No event may name its CronJob."""
-    replicas = (name for name in before.names if name.startswith(CRON_JOB_CONTROLLER))
-    versions = (seen.obj, *(last_delivered(before, name, Job.kind, seen.key) for name in replicas))
-    return not all(job and controller_of(job) for job in versions) and (seen.key,)
+    controllers = (name for name in before.names if name.startswith(CRON_JOB_CONTROLLER))
+    versions = (
+        event.obj,
+        *(last_delivered(before, name, Job.kind, event.key) for name in controllers),
+    )
+    return not all(job and controller_of(job) for job in versions) and (event.key,)
 
 
 @eventually(

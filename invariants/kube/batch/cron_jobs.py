@@ -43,6 +43,7 @@ MAX_START_DELAY = 30
 
 
 def history_limit_of(cron: CronJob, type: str) -> int:
+    """Return the history limit for Jobs whose condition ``type`` is Complete or Failed."""
     spec = cron.spec
     is_success = type == "Complete"
     return spec.successful_jobs_history_limit if is_success else spec.failed_jobs_history_limit
@@ -83,20 +84,21 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
         ):
             continue
         last = cron.status.last_schedule_time or cron.metadata.creation_timestamp
-        late = plane.clock - last
-        if late > 2 * interval + 20:
+        elapsed = plane.clock - last
+        # Allow two intervals, and a margin of 20 s for the sync.
+        if elapsed > 2 * interval + 20:
             yield (
                 f"CronJob {key_of(cron)} is scheduled every {interval} s, but has not started a "
-                f"Job for {late} s"
+                f"Job for {elapsed} s"
             )
 
 
 @trigger("kube", sees=(Answered,), by=(CRON_JOB_CONTROLLER,), only=Only(requests=(Get,)))
 def job_was_read_without_namespace(
-    before: ControlPlane, seen: Answered, after: ControlPlane
+    before: ControlPlane, answered: Answered, after: ControlPlane
 ) -> TriggerResult:
     """The CronJob controller asks for an existing Job by its name alone, and so cannot find it."""
-    name = getattr(seen.request, "key", "").removeprefix("/apis/batch/v1/jobs/")
+    name = getattr(answered.request, "key", "").removeprefix("/apis/batch/v1/jobs/")
     return "/" not in name and (name,)
 
 
@@ -107,7 +109,7 @@ def job_was_read_without_namespace(
     ghosts=(job_was_read_without_namespace,),
 )
 def cronjob_runs_on_time_and_prunes_old_jobs(
-    plane: ControlPlane, unrecorded: ExcusedSubjects = False
+    plane: ControlPlane, unrecorded_jobs: ExcusedSubjects = False
 ) -> Iterator[str]:
     """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
 
@@ -123,6 +125,7 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         jobs = [
             j for j in plane.objects(Job.kind) if is_controlled_by(j, cron) and not is_deleting(j)
         ]
+        # History limits are checked only if the schedule causes a sync at least every five minutes.
         syncs_soon = not spec.suspend and 0 < (fixed_interval(spec.schedule) or 0) <= 300
         for type in ("Complete", "Failed") if syncs_soon else ():
             ended = sum(find_true_condition(job.status, type) is not None for job in jobs)
@@ -140,11 +143,17 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         due = latest_scheduled_time(spec.schedule, spec.time_zone, since, now - MAX_START_DELAY)
         if due is None or (deadline is not None and now - due >= deadline):
             continue
+        # A Job is named after its scheduled time in minutes.
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
-        is_taken = existing is not None and not is_controlled_by(existing, cron)
-        if existing and isinstance(unrecorded, frozenset) and existing.metadata.name in unrecorded:
+        is_name_taken = existing is not None and not is_controlled_by(existing, cron)
+        # Anomaly T22: after a lost response, the controller looks the Job up without its namespace.
+        if (
+            existing
+            and isinstance(unrecorded_jobs, frozenset)
+            and existing.metadata.name in unrecorded_jobs
+        ):
             continue  # it has started, but the status does not say so (anomaly T22)
-        if not is_taken and not _may_skip_missed_schedule(cron, since, due):
+        if not is_name_taken and not _may_skip_missed_schedule(cron, since, due):
             yield (
                 f"CronJob {key_of(cron)} has not started a Job for the scheduled time "
                 f"{format_time(due)}"
@@ -152,8 +161,9 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
 
 
 def _may_skip_missed_schedule(cron: CronJob, since: int, due: int) -> bool:
-    """Return whether an uneven schedule missed several times, of which the controller may find
-    none.
+    """Return whether an irregular schedule may have missed several times.
+
+    The controller may then find none of them.
     """
     spec = cron.spec
     if fixed_interval(spec.schedule) is not None:
@@ -177,14 +187,14 @@ def scheduled_time_of(seen: ApiEvent) -> int | None:
 
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
 def job_was_created_by_a_fast_clock(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Job is created by a user, or while the clock of a CronJob controller is ahead."""
-    if seen.kind != Job.kind or seen.verb != "created":
+    if event.kind != Job.kind or event.verb != "created":
         return False
-    replicas = (name for name in after.names if name.startswith(CRON_JOB_CONTROLLER))
-    skews = (process_clock(after, name) - after.clock for name in replicas)
-    return (not seen.by.startswith(CRON_JOB_CONTROLLER) or any(skews)) and (seen.uid,)
+    controllers = (name for name in after.names if name.startswith(CRON_JOB_CONTROLLER))
+    skews = (process_clock(after, name) - after.clock for name in controllers)
+    return (not event.by.startswith(CRON_JOB_CONTROLLER) or any(skews)) and (event.uid,)
 
 
 @transition(
@@ -193,17 +203,18 @@ def job_was_created_by_a_fast_clock(
     sees=(ApiEvent,),
     of=("Job",),
     unless=job_was_created_by_a_fast_clock,
+    # Anomaly T9: a controller whose clock is ahead starts a Job early.
     anomaly="T9",
 )
 def cronjob_never_starts_job_early(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A CronJob creates no Job before its scheduled time on the API servers' clocks."""
-    for seen in observed:
-        due = scheduled_time_of(seen)
-        if due is not None and due > seen.at:
+    for event in observed:
+        due = scheduled_time_of(event)
+        if due is not None and due > event.at:
             yield with_subject(
-                seen.uid,
-                f"{seen.sentence()}, {due - seen.at} s before its scheduled time; no other Job "
+                event.uid,
+                f"{event.sentence()}, {due - event.at} s before its scheduled time; no other Job "
                 "will be created until then",
             )

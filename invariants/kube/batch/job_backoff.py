@@ -43,8 +43,13 @@ def _unrecorded_failures(write: ControllerWrite, job: Job) -> list[Pod]:
 
     A success resets the backoff. Once a failure is recorded, only the controller's memory has it.
     """
+    # For each pod, every version that the controller's cache can have shown.
     pods = write.others(Pod.kind)
-    if any(e.status.phase == "Succeeded" and may_belong_to(e, job) for each in pods for e in each):
+    if any(
+        pod.status.phase == "Succeeded" and may_belong_to(pod, job)
+        for versions in pods
+        for pod in versions
+    ):
         return []
 
     def is_replaced(pod: Pod) -> bool:
@@ -56,7 +61,7 @@ def _unrecorded_failures(write: ControllerWrite, job: Job) -> list[Pod]:
             and completion_index(pod) == completion_index(write.seen.obj)
         )
 
-    return [pod for each in pods if each.certainly(is_replaced) for pod in each]
+    return [pod for versions in pods if versions.certainly(is_replaced) for pod in versions]
 
 
 @transition(

@@ -51,26 +51,33 @@ def _reported_pod_counts(status: JobStatus) -> dict[str, int]:
 def _possible_pod_outcomes(pod: Pod, identifier: str, *, is_gone: bool = False) -> PodOutcomes:
     """Return how the pod's Job may count it. A cache may show a deleted pod as unfinished."""
     owner, phase = controller_of(pod), pod.status.phase
-    holds = {
+    is_possible = {
         "succeeded": phase == "Succeeded",
         "failed": phase == "Failed" or is_deleting(pod) or is_gone,
     }
-    return PodOutcomes((owner.uid, word, identifier) for word in holds if owner and holds[word])
+    return PodOutcomes(
+        (owner.uid, outcome, identifier)
+        for outcome in is_possible
+        if owner and is_possible[outcome]
+    )
 
 
 def _initial_outcomes(plane: ControlPlane) -> PodOutcomes:
-    """Return the initial value. The warm-up is not observed, so the Jobs' counts are trusted."""
+    """Return the outcomes in the initial state, trusting the counts that Jobs report.
+
+    The steps that led to that state are not observed.
+    """
     pods = filter(has_tracking_finalizer, plane.objects(Pod.kind))
     return PodOutcomes(
-        (job.metadata.uid, word, str(number))
+        (job.metadata.uid, outcome, str(number))
         for job in plane.objects(Job.kind)
-        for word, count in _reported_pod_counts(job.status).items()
+        for outcome, count in _reported_pod_counts(job.status).items()
         for number in range(count)
     ).union(*(_possible_pod_outcomes(pod, pod.metadata.uid) for pod in pods))
 
 
-def _is_job_pod_write(seen: ApiEvent) -> bool:
-    owners = map(controller_of, (seen.before or seen.obj, seen.obj))
+def _is_job_pod_write(event: ApiEvent) -> bool:
+    owners = map(controller_of, (event.before or event.obj, event.obj))
     return any(owner and owner.kind == Job.kind for owner in owners)
 
 
@@ -82,29 +89,29 @@ def _is_job_pod_write(seen: ApiEvent) -> bool:
     only=Only(where=_is_job_pod_write),
 )
 def countable_job_pods(
-    known: PodOutcomes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    countable: PodOutcomes, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> PodOutcomes:
     """The pods of Jobs that have finished, or were deleted or released.
 
     A pod counts again if it is adopted, or if a user restores its labels or tracking finalizer.
     """
-    old, new = seen.before or seen.obj, seen.obj
-    found = _possible_pod_outcomes(new, seen.uid, is_gone=seen.verb == "deleted")
+    old, new = event.before or event.obj, event.obj
+    new_outcomes = _possible_pod_outcomes(new, event.uid, is_gone=event.verb == "deleted")
     if controller_of(old) != controller_of(new):
-        found |= _possible_pod_outcomes(old, seen.uid, is_gone=True)
+        new_outcomes |= _possible_pod_outcomes(old, event.uid, is_gone=True)
     is_restored = old.metadata.labels != new.metadata.labels or not has_tracking_finalizer(old)
     if controller_of(old) != controller_of(new) or (is_restored and has_tracking_finalizer(new)):
-        found |= _possible_pod_outcomes(new, f"{seen.uid} at {seen.resource_version}")
-    return known if found <= known else known | found
+        new_outcomes |= _possible_pod_outcomes(new, f"{event.uid} at {event.resource_version}")
+    return countable if new_outcomes <= countable else countable | new_outcomes
 
 
-def _max_countable_pods(known: PodOutcomes, job: Job, word: str) -> int:
-    return sum(each[:2] == (job.metadata.uid, word) for each in known)
+def _max_countable_pods(countable: PodOutcomes, job: Job, outcome: str) -> int:
+    return sum(each[:2] == (job.metadata.uid, outcome) for each in countable)
 
 
 @trigger("kube", when=attrgetter("faults"), initially=has_leader_election)
 def job_controller_may_resume_from_stale_pods(
-    before: ControlPlane, seen: None, after: ControlPlane
+    before: ControlPlane, no_observation: None, after: ControlPlane
 ) -> TriggerResult:
     """The Job controller has a standby, or crashes while a list may miss its latest writes.
 
@@ -128,16 +135,18 @@ def job_counts_do_not_exceed_finished_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    known: PodOutcomes,
+    countable: PodOutcomes,
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than it has had."""
-    for seen in observed:
-        earlier = _reported_pod_counts(seen.before.status)
-        for word, count in _reported_pod_counts(seen.obj.status).items():
-            if count > earlier[word] and count > (
-                actual := _max_countable_pods(known, seen.obj, word)
+    for event in observed:
+        earlier = _reported_pod_counts(event.before.status)
+        for outcome, count in _reported_pod_counts(event.obj.status).items():
+            if count > earlier[outcome] and count > (
+                actual := _max_countable_pods(countable, event.obj, outcome)
             ):
-                yield f"{seen.sentence()}: it reports {word}={count}, but only {actual} {word}"
+                yield (
+                    f"{event.sentence()}: it reports {outcome}={count}, but only {actual} {outcome}"
+                )
 
 
 @transition(
@@ -154,27 +163,29 @@ def job_finishes_only_when_its_criteria_are_met(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    known: PodOutcomes,
+    countable: PodOutcomes,
 ) -> Iterator[str]:
     """A Job succeeds only with enough completions, and fails for a limit only once it is reached.
 
     Success policies, failure policies and restarts of containers are not checked.
     """
-    for seen in observed:
-        job, spec, was = seen.obj, seen.obj.spec, seen.before.status
+    for event in observed:
+        job, spec, old_status = event.obj, event.obj.spec, event.before.status
         outcome = interim_condition(job.status) or terminal_condition(job.status)
-        if outcome is None or interim_condition(was) or terminal_condition(was):
+        if outcome is None or interim_condition(old_status) or terminal_condition(old_status):
             continue
-        what = f"{seen.sentence()}: it has the condition {outcome.type} ({outcome.reason})"
+        description = f"{event.sentence()}: it has the condition {outcome.type} ({outcome.reason})"
         if outcome.type in ("SuccessCriteriaMet", "Complete") and outcome.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
-            if (count := _max_countable_pods(known, job, "succeeded")) < wanted:
-                yield f"{what} with only {count} of {wanted} completions"
+            if (count := _max_countable_pods(countable, job, "succeeded")) < wanted:
+                yield f"{description} with only {count} of {wanted} completions"
         elif outcome.reason == "BackoffLimitExceeded":
-            count = _max_countable_pods(known, job, "failed")
+            count = _max_countable_pods(countable, job, "failed")
             if spec.template.spec.restart_policy == "Never" and count <= spec.backoff_limit:
-                yield f"{what}, but only {count} failed and backoffLimit={spec.backoff_limit}"
+                yield (
+                    f"{description}, but only {count} failed and backoffLimit={spec.backoff_limit}"
+                )
         elif outcome.reason == "DeadlineExceeded":
-            age = seen.at + max_clock_skew(after) - (job.status.start_time or 0)
+            age = event.at + max_clock_skew(after) - (job.status.start_time or 0)
             if (deadline := spec.active_deadline_seconds) is None or age < deadline:
-                yield f"{what} {age} s after its start, but activeDeadlineSeconds={deadline}"
+                yield f"{description} {age} s after its start, but activeDeadlineSeconds={deadline}"

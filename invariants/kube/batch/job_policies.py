@@ -36,6 +36,7 @@ def _rounds_to_fail(plane: ControlPlane) -> int:
         min(job.spec.backoff_limit_per_index or job.spec.backoff_limit, MAX_CHECKED_FAILURES)
         for job in plane.objects(Job.kind)
     ]
+    # A base allowance, plus a term that doubles with each failure, as the backoff does.
     rounds: int = 150 + 2 ** (1 + max(limits, default=0))
     return rounds
 
@@ -44,8 +45,8 @@ def _can_pod_start(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether the pod has started, or has a node and nothing in its spec prevents that."""
     if pod.status.phase != "Pending":
         return True
-    starts = stays_healthy if pod.spec.init_containers else can_create_containers
-    return bool(pod.spec.node_name) and starts(plane, pod.spec, pod.metadata.namespace)
+    can_start = stays_healthy if pod.spec.init_containers else can_create_containers
+    return bool(pod.spec.node_name) and can_start(plane, pod.spec, pod.metadata.namespace)
 
 
 @eventually(
@@ -73,10 +74,11 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
             or is_owned_by_cron_job(job)
         ):
             continue
-        code = spec.template.annotations.get(EXIT_CODES_ANNOTATION, "")
+        # In the model, this annotation sets the exit codes of the containers.
+        exit_code = spec.template.annotations.get(EXIT_CODES_ANNOTATION, "")
         if (
-            code.isdecimal()
-            and int(code)
+            exit_code.isdecimal()
+            and int(exit_code)
             and spec.template.spec.restart_policy == "Never"
             and spec.backoff_limit <= MAX_CHECKED_FAILURES
             and not (policy and any(rule.action == "Ignore" for rule in policy.rules))
@@ -85,9 +87,9 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
         ):
             yield (
                 f"Job {key_of(job)} has not failed, although its pods always exit with code "
-                f"{code} (backoffLimit={spec.backoff_limit})"
+                f"{exit_code} (backoffLimit={spec.backoff_limit})"
             )
-        if code == NEVER_EXITS and spec.active_deadline_seconds is not None:
+        if exit_code == NEVER_EXITS and spec.active_deadline_seconds is not None:
             deadline = spec.active_deadline_seconds
             yield (
                 f"Job {key_of(job)} has not failed, although its pods hang and "

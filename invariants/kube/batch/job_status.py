@@ -21,9 +21,9 @@ from wavetank.model.interface import Action
 
 def updated_jobs(observed: tuple[ApiEvent, ...]) -> Iterator[tuple[str, Job, JobStatus]]:
     """Yield (description, Job, previous status) for each Job update."""
-    for seen in observed:
-        if seen.kind == Job.kind and seen.verb == "updated":
-            yield f"Job {seen.key}", seen.obj, seen.before.status
+    for event in observed:
+        if event.kind == Job.kind and event.verb == "updated":
+            yield f"Job {event.key}", event.obj, event.before.status
 
 
 def reported_counts(status: JobStatus) -> tuple[int, int]:
@@ -50,17 +50,25 @@ def job_succeeded_and_failed_never_decrease(
     Its Complete and Failed conditions are final and mutually exclusive. An Indexed Job that is
     scaled down forgets the successes of the indexes that it drops.
     """
-    for name, job, was in updated_jobs(observed):
-        now, last = job.status, max(parse_indexes(was.completed_indexes), default=-1)
-        was_scaled_down = job.spec.is_indexed and last >= (job.spec.completions or 0)
-        for what, old, new in zip(
-            ("succeeded", "failed"), reported_counts(was), reported_counts(now), strict=True
+    for name, job, old_status in updated_jobs(observed):
+        new_status, last_index = (
+            job.status,
+            max(parse_indexes(old_status.completed_indexes), default=-1),
+        )
+        was_scaled_down = job.spec.is_indexed and last_index >= (job.spec.completions or 0)
+        for outcome, old, new in zip(
+            ("succeeded", "failed"),
+            reported_counts(old_status),
+            reported_counts(new_status),
+            strict=True,
         ):
-            if new < old and not (what == "succeeded" and was_scaled_down):
-                yield f"the {what} count of {name} decreased from {old} to {new}"
-        ends = [type for type in ("Complete", "Failed") if _has_condition(now, type)]
-        if len(ends) > 1:
+            if new < old and not (outcome == "succeeded" and was_scaled_down):
+                yield f"the {outcome} count of {name} decreased from {old} to {new}"
+        terminal_types = [
+            type for type in ("Complete", "Failed") if _has_condition(new_status, type)
+        ]
+        if len(terminal_types) > 1:
             yield f"{name} has both the Complete and the Failed condition"
         for type in ("Complete", "Failed"):
-            if _has_condition(was, type) and type not in ends:
+            if _has_condition(old_status, type) and type not in terminal_types:
                 yield f"{name} lost its {type} condition, which is final"

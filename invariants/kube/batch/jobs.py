@@ -51,7 +51,7 @@ from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
     unless=expected_pod_was_never_observed,
 )
 def job_leaves_no_finalizers_or_expired_jobs(
-    plane: ControlPlane, replaced: frozenset[str] = frozenset()
+    plane: ControlPlane, replaced_uids: frozenset[str] = frozenset()
 ) -> Iterator[str]:
     """Eventually no orphaned pod has the tracking finalizer, and expired Jobs are deleted.
 
@@ -62,8 +62,9 @@ def job_leaves_no_finalizers_or_expired_jobs(
     jobs = {job.metadata.uid: job for job in plane.objects(Job.kind)}
     for pod in plane.objects(Pod.kind):
         owner = controller_of(pod)
+        # The pods of a Job that was recreated while the watch was broken keep their finalizer.
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and (
-            owner is None or owner.uid not in (*jobs, *replaced)  # anomaly T20
+            owner is None or owner.uid not in (*jobs, *replaced_uids)  # anomaly T20
         ):
             yield (
                 f"pod {key_of(pod)} still has the finalizer {JOB_TRACKING_FINALIZER}, but no Job "
@@ -76,10 +77,12 @@ def job_leaves_no_finalizers_or_expired_jobs(
                 f"ttlSecondsAfterFinished={job.spec.ttl_seconds_after_finished} has expired"
             )
         is_suspended = find_true_condition(job.status, "Suspended") is not None
-        is_open = not is_managed_externally(job) and not (
+        is_unfinished = not is_managed_externally(job) and not (
             terminal_condition(job.status) or interim_condition(job.status)
         )
-        if is_open and (is_suspended != job.spec.suspend or (is_suspended and job.status.active)):
+        if is_unfinished and (
+            is_suspended != job.spec.suspend or (is_suspended and job.status.active)
+        ):
             yield (
                 f"Job {key_of(job)} has suspend={str(job.spec.suspend).lower()}, but its status "
                 f"has Suspended={is_suspended} and active={job.status.active}"
@@ -88,10 +91,12 @@ def job_leaves_no_finalizers_or_expired_jobs(
 
 def _rounds_to_complete(plane: ControlPlane) -> int:
     """Return the rounds needed to run the pods batch by batch, with failures in between."""
+    # Completions divided by parallelism, rounded up.
     batches = [
         -(-(job.spec.completions or 1) // max(1, job.spec.parallelism or 1))
         for job in plane.objects(Job.kind)
     ]
+    # A base allowance, plus three rounds for each batch.
     return 150 + 3 * max(batches, default=0)
 
 
@@ -100,11 +105,13 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
     source=f"{JOB_DOCS}",
     within=_rounds_to_complete,
     ghosts=(missed_wakeups,),
+    # Anomaly B16: a new pod that is deleted while the controller's watch is broken is not replaced.
+    # Runs with that cause are not reported.
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
 def job_finishes_when_containers_succeed(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.
@@ -118,7 +125,9 @@ def job_finishes_when_containers_succeed(
     for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]
         if any(find_true_condition(job.status, type) for type in ("Complete", "Failed")):
-            has_late_pod = key_of(job) in keys_stalled_by("T21", asleep)
+            # Anomaly T21: a pod that the controller first sees after its Job finished keeps its
+            # finalizer.
+            has_late_pod = key_of(job) in keys_stalled_by("T21", missed_keys)
             yield from _find_leftover_finalizers(
                 job, filter(is_deleting, owned) if has_late_pod else owned
             )
@@ -133,13 +142,14 @@ def job_finishes_when_containers_succeed(
     source=f"{JOB_DOCS}, Job tracking with finalizers",
     within=rounds_to_converge,
     needs=runs_controllers(JOB_CONTROLLER),
+    # Anomaly T21: in Kubernetes, such a pod keeps the finalizer.
     anomaly="T21",
     ghosts=(missed_wakeups,),
     unless=missed_wakeups,
 )
-def finished_job_releases_late_pod(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def finished_job_releases_late_pod(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
     """A pod that the controller first sees after its Job has finished loses its finalizer too."""
-    for key in sorted(keys_stalled_by("T21", asleep)):
+    for key in sorted(keys_stalled_by("T21", missed_keys)):
         if (job := plane.object(Job.kind, key)) and not is_managed_externally(job):
             pods = (pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, job))
             yield from _find_leftover_finalizers(job, pods)

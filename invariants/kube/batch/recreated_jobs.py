@@ -30,12 +30,14 @@ from wavetank.model.cluster.cluster import ControlPlane
     only=Only(streams=(Job.kind,)),
 )
 def jobs_replaced_during_relist(
-    uids: frozenset[str], before: ControlPlane, seen: Notified, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, notified: Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the Jobs whose controller was sent their successor, and not their deletion."""
-    updates = (each for each in seen.events if each.kind == Job.kind and each.old)
-    replaced = {e.old.metadata.uid for e in updates if e.old.metadata.uid != e.obj.metadata.uid}
-    return uids | replaced if replaced else uids
+    updates = (each for each in notified.events if each.kind == Job.kind and each.old)
+    replaced_uids = {
+        e.old.metadata.uid for e in updates if e.old.metadata.uid != e.obj.metadata.uid
+    }
+    return uids | replaced_uids if replaced_uids else uids
 
 
 @eventually(
@@ -43,16 +45,18 @@ def jobs_replaced_during_relist(
     source=f"{JOB_DOCS}, Job tracking with finalizers",
     within=rounds_to_converge,
     needs=runs_controllers(JOB_CONTROLLER),
+    # Anomaly T20: if a Job is recreated while the controller's watch is broken, its old pods keep
+    # the finalizer and stay Terminating.
     anomaly="T20",
     ghosts=(jobs_replaced_during_relist,),
     unless=jobs_replaced_during_relist,
 )
 def recreated_job_releases_pods_of_its_predecessor(
-    plane: ControlPlane, replaced: frozenset[str]
+    plane: ControlPlane, replaced_uids: frozenset[str]
 ) -> Iterator[str]:
     """The pods of a Job that was deleted and recreated eventually lose the tracking finalizer."""
-    for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced else ():
-        if (owner := controller_of(pod)) and owner.uid in replaced:
+    for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced_uids else ():
+        if (owner := controller_of(pod)) and owner.uid in replaced_uids:
             yield with_subject(
                 owner.uid,
                 f"pod {key_of(pod)} still has the tracking finalizer, although its Job "

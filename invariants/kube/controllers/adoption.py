@@ -21,23 +21,24 @@ from wavetank.model.interface import Action
 _CONTROLLER_BY_OWNER_KIND = {owner.kind: name for name, (owner, _) in WORKLOAD_KINDS.items()}
 
 
-def _begins_deletion(seen: ApiEvent) -> bool:
-    is_going = seen.verb == "deleted" or is_deleting(seen.obj)
-    return is_going and not is_deleting(seen.before or seen.obj)
+def _begins_deletion(event: ApiEvent) -> bool:
+    is_deleted = event.verb == "deleted" or is_deleting(event.obj)
+    return is_deleted and not is_deleting(event.before or event.obj)
 
 
-def _is_adoption(seen: ApiEvent) -> bool:
-    return controller_of(seen.before) is None and controller_of(seen.obj) is not None
+def _is_adoption(event: ApiEvent) -> bool:
+    return controller_of(event.before) is None and controller_of(event.obj) is not None
 
 
 @trigger(
     "kube", sees=(ApiEvent,), of=tuple(_CONTROLLER_BY_OWNER_KIND), only=Only(where=_begins_deletion)
 )
 def owner_was_deleted_during_a_sync(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A workload is deleted while its controller may already have checked that it exists."""
-    return is_syncing(before, _CONTROLLER_BY_OWNER_KIND[seen.kind]) and (seen.uid,)
+    # The result names the workload whose violations are not reported, or is False.
+    return is_syncing(before, _CONTROLLER_BY_OWNER_KIND[event.kind]) and (event.uid,)
 
 
 @transition(
@@ -52,13 +53,16 @@ def deleted_owner_adopts_no_orphans(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A workload that is terminating or gone adopts no orphan, even if a cache shows it as live."""
-    for seen in (write.seen for write in awaited_writes(before, observed, ())):
-        if (adopter := controller_of(seen.obj)) is None:
+    for event in (write.seen for write in awaited_writes(before, observed, ())):
+        if (adopter := controller_of(event.obj)) is None:
             continue
-        key = f"{seen.obj.metadata.namespace}/{adopter.name}"
+        key = f"{event.obj.metadata.namespace}/{adopter.name}"
         owner = before.stored_object(adopter.kind, key)
         if owner is None or owner.metadata.uid != adopter.uid or is_deleting(owner):
             yield with_subject(
                 adopter.uid,
-                f"{seen.sentence()}: it is adopted by {adopter.kind} {key}, which has been deleted",
+                (
+                    f"{event.sentence()}: it is adopted by "
+                    f"{adopter.kind} {key}, which has been deleted"
+                ),
             )

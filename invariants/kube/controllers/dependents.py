@@ -38,12 +38,12 @@ ADOPTING_CONTROLLERS: tuple[tuple[str, type[Any], type[Any]], ...] = (
     ghosts=(missed_wakeups,),
 )
 def workload_eventually_adopts_matching_orphans(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A workload eventually adopts the orphans that it selects, and releases what it does not
     select.
     """
-    for process, owner_kind, kind in ADOPTING_CONTROLLERS:
+    for process, owner_kind, dependent_kind in ADOPTING_CONTROLLERS:
         if not has_process(plane, process):
             continue
         owners = {
@@ -51,22 +51,23 @@ def workload_eventually_adopts_matching_orphans(
             for owner in plane.objects(owner_kind.kind)
             if not is_deleting(owner)
         }
-        for obj in plane.objects(kind.kind) if owners else ():
+        for obj in plane.objects(dependent_kind.kind) if owners else ():
             if is_deleting(obj) or (isinstance(obj, Pod) and is_terminal(obj)):
                 continue
-            manager = controller_of(obj)
-            if manager is None:
+            owner_ref = controller_of(obj)
+            if owner_ref is None:
                 for owner in owners.values():
-                    if selects_object(owner, obj) and (process, key_of(owner)) not in asleep:
-                        what = f"{kind.kind} {key_of(obj)}"
+                    if selects_object(owner, obj) and (process, key_of(owner)) not in missed_keys:
+                        description = f"{dependent_kind.kind} {key_of(obj)}"
                         yield (
-                            f"orphan {what} matches the selector of {_describe_owner(owner)}, but "
+                            f"orphan {description} matches the "
+                            f"selector of {_describe_owner(owner)}, but "
                             "has not been adopted"
                         )
-            elif manager.uid in owners and not selects_object(owners[manager.uid], obj):
-                owner = owners[manager.uid]
+            elif owner_ref.uid in owners and not selects_object(owners[owner_ref.uid], obj):
+                owner = owners[owner_ref.uid]
                 yield (
-                    f"{kind.kind} {key_of(obj)} no longer matches the selector of "
+                    f"{dependent_kind.kind} {key_of(obj)} no longer matches the selector of "
                     f"{_describe_owner(owner)}, but has not been released"
                 )
 
@@ -80,7 +81,7 @@ def selects_object(owner: Any, obj: Any) -> bool:
     if owner.metadata.namespace != obj.metadata.namespace:
         return False
     if isinstance(owner, StatefulSet) and isinstance(obj, Pod):
-        name, _, number = obj.metadata.name.rpartition("-")
-        if name != owner.metadata.name or not number.isdecimal():
+        name, _, ordinal = obj.metadata.name.rpartition("-")
+        if name != owner.metadata.name or not ordinal.isdecimal():
             return False
     return selector_matches(owner.spec.selector, obj.metadata.labels)

@@ -20,8 +20,10 @@ from wavetank.model.semantic_types import ProcessName
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:
     """Return the spec of a leader Lease before and after a write, or None for other writes."""
-    leads = event.kind == Lease.kind and event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/")
-    if not leads or event.before is None or event.verb == "deleted":
+    is_leader_lease = event.kind == Lease.kind and event.key.startswith(
+        f"{LEADER_LEASE_NAMESPACE}/"
+    )
+    if not is_leader_lease or event.before is None or event.verb == "deleted":
         return None
     return event.before.spec, event.obj.spec
 
@@ -44,14 +46,14 @@ def lease_transitions_increment_on_new_holder(
         records = _lease_change(event)
         if records is None:
             continue
-        was, now = records
-        is_taken = now.holder_identity not in ("", was.holder_identity)
-        if now.lease_transitions != was.lease_transitions + is_taken:
+        old, new = records
+        has_new_holder = new.holder_identity not in ("", old.holder_identity)
+        if new.lease_transitions != old.lease_transitions + has_new_holder:
             yield (
                 f"holderIdentity of Lease {event.key} went from "
-                f"{was.holder_identity or '(empty)'} to {now.holder_identity or '(empty)'} and "
-                f"leaseTransitions from {was.lease_transitions} to {now.lease_transitions}; "
-                f"expected leaseTransitions={was.lease_transitions + is_taken}"
+                f"{old.holder_identity or '(empty)'} to {new.holder_identity or '(empty)'} and "
+                f"leaseTransitions from {old.lease_transitions} to {new.lease_transitions}; "
+                f"expected leaseTransitions={old.lease_transitions + has_new_holder}"
             )
 
 
@@ -67,29 +69,34 @@ LastLeaseChanges = FrozenMap[str, tuple[LeaseSpec, int]]
     of=(Lease.kind,),
 )
 def lease_taken_over_only_after_expiry(
-    last: LastLeaseChanges, seen: ApiEvent
+    last_changes: LastLeaseChanges, event: ApiEvent
 ) -> Generator[str, None, LastLeaseChanges]:
     """A candidate takes over a Lease only after its duration has passed without a renewal.
 
     This holds whatever the candidates' clocks show. Only the holder releases a Lease.
     """
-    if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
-        return last
-    initial = seen.before and seen.before.spec, seen.obj.metadata.creation_timestamp
-    now, (was, since) = seen.obj.spec, last.get(seen.key, initial)
-    if now == was:
-        return last
-    is_candidate = seen.key == f"{LEADER_LEASE_NAMESPACE}/{component_name_of(ProcessName(seen.by))}"
-    is_candidate &= not hasattr(seen.request, "method")  # a real client's identity is unknown
-    if is_candidate and was and seen.before and seen.before.spec == was and was.holder_identity:
-        if not now.holder_identity:
-            if was.holder_identity.rpartition("_")[0] != seen.by:
-                yield f"{seen.sentence()}: it released the Lease of {was.holder_identity}"
-        elif now.holder_identity != was.holder_identity:
-            silence, duration = seen.at - since, was.lease_duration_seconds or 0
-            if silence < duration:
+    if not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
+        return last_changes
+    # For a Lease not yet seen, assume that it was last written when it was created.
+    initial = event.before and event.before.spec, event.obj.metadata.creation_timestamp
+    new, (old, written_at) = event.obj.spec, last_changes.get(event.key, initial)
+    if new == old:
+        return last_changes
+    is_candidate = (
+        event.key == f"{LEADER_LEASE_NAMESPACE}/{component_name_of(ProcessName(event.by))}"
+    )
+    is_candidate &= not hasattr(event.request, "method")  # a real client's identity is unknown
+    if is_candidate and old and event.before and event.before.spec == old and old.holder_identity:
+        if not new.holder_identity:
+            # A holder's identity is its process name, an underscore and a suffix.
+            if old.holder_identity.rpartition("_")[0] != event.by:
+                yield f"{event.sentence()}: it released the Lease of {old.holder_identity}"
+        elif new.holder_identity != old.holder_identity:
+            elapsed, duration = event.at - written_at, old.lease_duration_seconds or 0
+            if elapsed < duration:
                 yield (
-                    f"{seen.sentence()}: it took over from {was.holder_identity} {silence} s after "
+                    f"{event.sentence()}: it took over from "
+                    f"{old.holder_identity} {elapsed} s after "
                     f"the last renewal, although leaseDurationSeconds={duration}"
                 )
-    return last.set(seen.key, (now, seen.at))
+    return last_changes.set(event.key, (new, event.at))

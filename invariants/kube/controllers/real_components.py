@@ -27,7 +27,7 @@ def component_does_not_crash_or_hang(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ComponentFailed, ...]
 ) -> Iterator[str]:
     """A real controller or scheduler does not panic, exit or compute forever."""
-    return (copy_facts(seen.sentence(), seen.reason) for seen in observed)
+    return (copy_facts(failure.sentence(), failure.reason) for failure in observed)
 
 
 @transition(
@@ -46,6 +46,6 @@ def releases_converge_to_same_state(
 
     A difference may be a regression, a fixed bug or an intended change.
     """
-    for seen in observed:
-        expected, found = parse_json(seen.outcome), cluster_outcome(after)
-        yield from describe_final_differences(expected, found, f"Kubernetes {seen.release}")
+    for comparison in observed:
+        expected, actual = parse_json(comparison.outcome), cluster_outcome(after)
+        yield from describe_final_differences(expected, actual, f"Kubernetes {comparison.release}")

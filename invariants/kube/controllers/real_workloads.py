@@ -1,7 +1,10 @@
 """What a real workload controller must also achieve, as the stored objects show.
 
-Reference checks cover the model's controllers, and find such a fault at its first step. They cannot
-judge a real program, so these guarantees apply where one runs.
+Reference checks (``invariants/reference/``) cover the model's controllers, and find such a fault at
+its first step. They cannot judge a real program, so these guarantees apply where one runs.
+
+A controller reads from caches, so a write is reported only if it is wrong for every version of the
+objects that it can have seen (``oracle/stale_reads.py``).
 
 Sources: Kubernetes documentation (Jobs, DaemonSet, StatefulSets, Deployments), and the API
 reference for their statuses.
@@ -55,18 +58,22 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-_MAX_FAILED_PODS = 4
+_MAX_FAILED_PODS_PER_NODE = 4
 """On one node: an old pod and a surge pod, and a duplicate of each after a stale read."""
 
 
 def _synced_workloads(
-    plane: ControlPlane, process: str, asleep: MissedKeys
+    plane: ControlPlane, process: str, missed_keys: MissedKeys
 ) -> Iterator[tuple[Any, Any]]:
     """Yield each live workload with its pods, if a real controller has been sent all of them."""
     is_real = process in plane.config.real_components
     for owner in plane.objects(WORKLOAD_KINDS[process][0].kind) if is_real else ():
         pods = delivered_dependents(plane, process, owner, Pod.kind)
-        if pods is not None and not is_deleting(owner) and (process, key_of(owner)) not in asleep:
+        if (
+            pods is not None
+            and not is_deleting(owner)
+            and (process, key_of(owner)) not in missed_keys
+        ):
             yield owner, pods
 
 
@@ -85,15 +92,17 @@ def _find_wrong_status_counts(owner: Any, counts: Mapping[str, int]) -> Iterator
     within=rounds_to_converge,
     needs=has_real_components,
     ghosts=(missed_wakeups,),
+    # Anomaly B16: a new pod that is deleted while the controller's watch is broken is not replaced.
+    # Runs with that cause are not reported.
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
-def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def daemonset_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
     """A DaemonSet eventually reports its generation and counts, even if it cannot create pods.
 
     A node that is deleted or excluded starts no sync, and so can leave the counts stale.
     """
-    for owner, pods in _synced_workloads(plane, DAEMON_SET_CONTROLLER, asleep):
+    for owner, pods in _synced_workloads(plane, DAEMON_SET_CONTROLLER, missed_keys):
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue  # each sync ends when its ControllerRevision is rejected
         counts = expected_status_counts(owner, plane.objects(Node.kind), pods, plane.clock)
@@ -124,6 +133,7 @@ def daemonset_does_not_accumulate_failed_pods(
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(verbs=("created",), writers=(DAEMON_SET_CONTROLLER,)),
+    # Anomaly D21: with maxSurge, pods that the kubelet rejects are recreated without backoff.
     anomaly="D21",
 )
 def daemonset_backs_off_creating_rejected_pods(
@@ -134,11 +144,15 @@ def daemonset_backs_off_creating_rejected_pods(
 
 
 def _find_excess_failed_pods(after: ControlPlane, observed: tuple[ApiEvent, ...]) -> Iterator[str]:
-    for seen in observed:
-        own = (e for e in after.objects(Pod.kind) if controller_of(e) == controller_of(seen.obj))
-        failed = Counter(e.spec.node_name for e in own if is_terminal(e) and not is_deleting(e))
-        for node in (node for node, count in failed.items() if count > _MAX_FAILED_PODS):
-            yield f"{seen.sentence()}, although {failed[node]} failed pods remain on node {node}"
+    for event in observed:
+        siblings = (
+            e for e in after.objects(Pod.kind) if controller_of(e) == controller_of(event.obj)
+        )
+        failed = Counter(
+            e.spec.node_name for e in siblings if is_terminal(e) and not is_deleting(e)
+        )
+        for node in (node for node, count in failed.items() if count > _MAX_FAILED_PODS_PER_NODE):
+            yield f"{event.sentence()}, although {failed[node]} failed pods remain on node {node}"
 
 
 def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
@@ -168,12 +182,12 @@ def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
     needs=has_real_components,
     ghosts=(missed_wakeups,),
 )
-def job_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def job_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
     """A Job eventually reports its pods, and finishes if it has a reason and none is terminating.
 
     A CronJob may always have a Job that has only just started, so those are exempt.
     """
-    for job, pods in _synced_workloads(plane, JOB_CONTROLLER, asleep):
+    for job, pods in _synced_workloads(plane, JOB_CONTROLLER, missed_keys):
         if jobs.is_managed_externally(job) or jobs.is_owned_by_cron_job(job):
             continue
         if jobs.terminal_condition(job.status):
@@ -203,15 +217,22 @@ def _surplus_pod_reason(write: ControllerWrite, job: Job) -> str:
         return "is suspended or has finished"
     if len(pods) >= (1 if job.spec.parallelism is None else job.spec.parallelism):
         return "already has as many pods as its parallelism allows"
-    taken = {*map(jobs.completion_index, pods), *jobs.parse_indexes(job.status.completed_indexes)}
-    return f"already has a pod for index {index}" if job.spec.is_indexed and index in taken else ""
+    used_indexes = {
+        *map(jobs.completion_index, pods),
+        *jobs.parse_indexes(job.status.completed_indexes),
+    }
+    return (
+        f"already has a pod for index {index}"
+        if job.spec.is_indexed and index in used_indexes
+        else ""
+    )
 
 
 def _out_of_order_reason(write: ControllerWrite, owner: StatefulSet) -> str:
-    number, wanted = parse_ordinal(write.seen.key), desired_ordinals(owner)
-    if number not in wanted:
+    ordinal, desired = parse_ordinal(write.seen.key), desired_ordinals(owner)
+    if ordinal not in desired:
         return "does not have that ordinal"
-    for lower in range(wanted.start, number) if is_ordered_ready(owner) else ():
+    for lower in range(desired.start, ordinal) if is_ordered_ready(owner) else ():
         key = f"{key_of(owner)}-{lower}"
         if not write.versions(Pod.kind, key).possibly(lambda p: is_active(p) and is_ready(p)):
             return f"is OrderedReady and its pod {key} is not ready"
@@ -261,6 +282,11 @@ def job_reports_its_active_pods(
     """A Job's status.active does not drop below the number of pods that are known to be active."""
     for write in awaited_writes(before, observed, replaced):
         job, pods = write.seen.obj, write.others(Pod.kind)
-        least = sum(all(p and is_active(p) and belongs_to(p, job) for p in e.each) for e in pods)
-        if job.status.active < min(least, write.seen.before.status.active):
-            yield f"{write.seen.sentence()}: status.active={job.status.active}, but it has {least}"
+        min_active = sum(
+            all(p and is_active(p) and belongs_to(p, job) for p in e.each) for e in pods
+        )
+        if job.status.active < min(min_active, write.seen.before.status.active):
+            yield (
+                f"{write.seen.sentence()}: "
+                f"status.active={job.status.active}, but it has {min_active}"
+            )

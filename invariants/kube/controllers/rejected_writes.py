@@ -46,10 +46,13 @@ KINDS_FROM_TEMPLATES = ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job")
 
 @frozen
 class RejectionCount:
-    """The ``count`` of rejections of one ``verb`` on the ``target``, a kind and a key.
+    """How often the API server has rejected one process's write.
 
-    ``crashes``: the fault budget's positions, because a restarted process has forgotten them.
-    ``inputs``: the kinds whose writes may have outdated the sender's decision.
+    - ``target``, ``verb``: the kind and key of the object, and the type of the request.
+    - ``crashes``: identifies the crashes injected so far. The count restarts after a crash, because
+      a restarted process has forgotten the rejections.
+    - ``count``: the number of rejections.
+    - ``inputs``: the kinds whose writes may have outdated the sender's decision.
     """
 
     target: tuple[str, str]
@@ -74,30 +77,33 @@ def _watched_kinds(plane: ControlPlane, process: str) -> frozenset[str]:
     return frozenset(each.partition("@")[0] for each in watched_streams(plane, process))
 
 
-def _adds_claims(plane: ControlPlane, obj: Any) -> bool:
-    """Return whether an update gives a StatefulSet's pod claims that it lacks (anomaly C9)."""
+def _adds_claims_to_statefulset_pod(plane: ControlPlane, obj: Any) -> bool:
+    """Return whether an update gives a StatefulSet's pod claims that it lacks.
+
+    Kubernetes retries such an update forever for an adopted pod (anomaly C9).
+    """
     owner, stored = controller_of(obj), plane.stored_object(obj.kind, key_of(obj))
-    is_member = obj.kind == "Pod" and owner and owner.kind == "StatefulSet"
-    return bool(is_member and stored and {*claim_keys(obj)} - {*claim_keys(stored)})
+    is_set_pod = obj.kind == "Pod" and owner and owner.kind == "StatefulSet"
+    return bool(is_set_pod and stored and {*claim_keys(obj)} - {*claim_keys(stored)})
 
 
-def _is_avoidable_rejection(plane: ControlPlane, seen: Answered) -> bool:
+def _is_avoidable_rejection(plane: ControlPlane, answered: Answered) -> bool:
     """Return whether a writer whose watches are up to date could have avoided the rejection."""
-    request, response = seen.request, seen.response
+    request, response = answered.request, answered.response
     kind, key = request_target(request)
     if response.code in MALFORMED_REQUEST_CODES:
         if "admission webhook" in response.message:
             return False
         if isinstance(request, Create) and kind in KINDS_FROM_TEMPLATES:
             return any(e.field.startswith("metadata.ownerReferences") for e in response.causes)
-        if isinstance(request, Update) and _adds_claims(plane, request.obj):
+        if isinstance(request, Update) and _adds_claims_to_statefulset_pod(plane, request.obj):
             return False
         return not plane.objects("MutatingWebhookConfiguration")
-    is_watched = kind in _watched_kinds(plane, seen.process)
+    is_watched = kind in _watched_kinds(plane, answered.process)
     if not isinstance(request, Create):
         return is_watched or response.code == 409
-    holder, owner = plane.stored_object(kind, key), controller_of(request.obj)
-    return bool(is_watched and holder and owner and controller_of(holder) == owner)
+    existing, owner = plane.stored_object(kind, key), controller_of(request.obj)
+    return bool(is_watched and existing and owner and controller_of(existing) == owner)
 
 
 @ghost(
@@ -109,34 +115,40 @@ def _is_avoidable_rejection(plane: ControlPlane, seen: Answered) -> bool:
 def predictable_rejections(
     rejections: RejectionsByProcess,
     before: ControlPlane,
-    seen: Answered | ApiEvent,
+    observation: Answered | ApiEvent,
     after: ControlPlane,
 ) -> RejectionsByProcess:
     """The avoidable rejections of each process's writes since it last had a reason to retry."""
-    if isinstance(seen, ApiEvent):
-        for name, own in rejections.items() if rejections else ():
-            kept = tuple(each for each in own if not each.is_explained_by(seen))
-            if kept != own:
-                rejections = rejections.set(name, kept) if kept else rejections.discard(name)
+    if isinstance(observation, ApiEvent):
+        for process, counts in rejections.items() if rejections else ():
+            kept = tuple(each for each in counts if not each.is_explained_by(observation))
+            if kept != counts:
+                rejections = rejections.set(process, kept) if kept else rejections.discard(process)
         return rejections
-    name, request = seen.process, seen.request
-    if not is_built_in_process(name) or isinstance(request, Get | List):
+    process, request = observation.process, observation.request
+    if not is_built_in_process(process) or isinstance(request, Get | List):
         return rejections
-    if seen.response.code not in (*MALFORMED_REQUEST_CODES, *STALE_REQUEST_CODES):
-        return rejections.discard(name)  # the retry of a failed sync may repeat any of its writes
-    if not has_received_all_events(after, name) or not _is_avoidable_rejection(after, seen):
+    if observation.response.code not in (*MALFORMED_REQUEST_CODES, *STALE_REQUEST_CODES):
+        return rejections.discard(
+            process
+        )  # the retry of a failed sync may repeat any of its writes
+    if not has_received_all_events(after, process) or not _is_avoidable_rejection(
+        after, observation
+    ):
         return rejections
     crashes = tuple(after.faults.position(each) for each in ("crash process", "crash node"))
-    kept = tuple(each for each in rejections.get(name, ()) if each.crashes == crashes)
+    kept = tuple(each for each in rejections.get(process, ()) if each.crashes == crashes)
     count = sum(each.count for each in kept if each.covers(request))
     inputs = (
-        _watched_kinds(after, name) if seen.response.code in STALE_REQUEST_CODES else frozenset()
+        _watched_kinds(after, process)
+        if observation.response.code in STALE_REQUEST_CODES
+        else frozenset()
     )
     latest = RejectionCount(
         request_target(request), stored_name(type(request)), crashes, count + 1, inputs - {"Lease"}
     )
     others = (each for each in kept if not each.covers(request))
-    return rejections.set(name, (*others, latest)[-MAX_TRACKED_TARGETS:])
+    return rejections.set(process, (*others, latest)[-MAX_TRACKED_TARGETS:])
 
 
 @transition(
@@ -144,6 +156,8 @@ def predictable_rejections(
     source="API conventions: HTTP status codes; concurrency control and consistency",
     sees=(Answered,),
     ghosts=(predictable_rejections,),
+    # Anomaly T22: after a lost response, the CronJob controller cannot find the Job that it
+    # created.
     unless=job_was_read_without_namespace,
     only=Only(where=is_not_a_success),
 )
@@ -161,22 +175,25 @@ def controller_does_not_repeat_doomed_request(
     watch, another writer, admission control, a user's invalid template, and a name that a foreign
     object holds. The pod of anomaly C9 and the Job of T22 are exempt.
     """
-    for seen in observed if rejections else ():
+    for answered in observed if rejections else ():
         request, is_real = (
-            seen.request,
-            component_name_of(seen.process) in after.config.real_components,
+            answered.request,
+            component_name_of(answered.process) in after.config.real_components,
         )
         owner = controller_of(request.obj) if isinstance(request, Create) else None
+        # A DaemonSet with so long a name may have no valid name for its ControllerRevisions.
         if owner and owner.kind == "DaemonSet" and len(owner.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
-        for each in rejections.get(seen.process, ()):
-            if each.count >= (MAX_REAL_REJECTIONS if is_real else HOT_LOOP_REPEATS) and each.covers(
-                request
-            ):
+        for rejection in rejections.get(answered.process, ()):
+            if rejection.count >= (
+                MAX_REAL_REJECTIONS if is_real else HOT_LOOP_REPEATS
+            ) and rejection.covers(request):
                 yield with_subject(
                     request.obj.metadata.name if isinstance(request, Create) else None,
-                    f"{seen.sentence()} ({seen.response.message}); this write has been rejected "
-                    f"{each.count} times, although the sender's watches are up to date and the "
+                    f"{answered.sentence()} ({answered.response.message}); "
+                    f"this write has been rejected "
+                    f"{rejection.count} times, although the "
+                    f"sender's watches are up to date and the "
                     "object has not changed",
                 )
 
@@ -186,13 +203,14 @@ def controller_does_not_repeat_doomed_request(
     source="pkg/apis/core/validation: validateImageVolumeSource",
     sees=(Answered,),
     only=Only(requests=(Create,), where=is_not_a_success),
+    # Anomaly B22: a template whose image volume has no reference is accepted, and its pods are not.
     anomaly="B22",
 )
 def accepted_template_yields_valid_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
     """The pods of a workload that the API server has accepted are not rejected as invalid."""
-    for seen in observed:
-        is_pod = request_target(seen.request)[0] == "Pod"
-        if is_pod and seen.response.code == 422 and is_built_in_process(seen.process):
-            yield f"{seen.sentence()} ({seen.response.message})"
+    for answered in observed:
+        is_pod = request_target(answered.request)[0] == "Pod"
+        if is_pod and answered.response.code == 422 and is_built_in_process(answered.process):
+            yield f"{answered.sentence()} ({answered.response.message})"

@@ -67,43 +67,47 @@ EVICTING_CONTROLLERS = ("scheduler", "node-lifecycle-controller")
 
 @ghost("kube", start=lambda plane: NO_WRITES, sees=(ApiEvent,))
 def unprompted_writes(
-    writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    writes: UnpromptedWrites, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> UnpromptedWrites:
     """What the reactive controllers have written since the last fault or write by anything else."""
-    if seen.kind in BOOKKEEPING_KINDS:
+    if event.kind in BOOKKEEPING_KINDS:
         return writes
-    writer, is_deletion = component_name_of(ProcessName(seen.by)), isinstance(seen.request, Delete)
+    writer, is_deletion = (
+        component_name_of(ProcessName(event.by)),
+        isinstance(event.request, Delete),
+    )
     if writer not in REACTIVE_CONTROLLERS or (is_deletion and writer in EVICTING_CONTROLLERS):
-        if not writes.deletions or not _is_routine_pod_update(seen):
+        if not writes.deletions or not _is_routine_pod_update(event):
             return NO_WRITES
         return UnpromptedWrites(writes.faults, deletions=_filter_by_kind(writes.deletions, "Pod "))
     if writes.faults is not after.faults and writes.faults != after.faults:
         writes = UnpromptedWrites(after.faults)
-    if seen.verb == "updated" and not is_deletion:
-        return _record_update(writes, before, seen)
+    if event.verb == "updated" and not is_deletion:
+        return _record_update(writes, before, event)
     deletions = writes.deletions
-    if seen.kind == "Pod" and deletions:  # slices come and go with their pods
+    if event.kind == "Pod" and deletions:  # slices come and go with their pods
         deletions = _filter_by_kind(deletions, "Pod ", "ReplicaSet ", "ControllerRevision ")
     writes = UnpromptedWrites(writes.faults, deletions=deletions)
     if (
         is_deletion
         and writer not in GARBAGE_COLLECTORS
-        and not is_deleting(seen.before or seen.obj)
+        and not is_deleting(event.before or event.obj)
     ):
-        return _record_deletion(writes, before, seen)
+        return _record_deletion(writes, before, event)
     return writes
 
 
-def _is_routine_pod_update(seen: ApiEvent) -> bool:
+def _is_routine_pod_update(event: ApiEvent) -> bool:
     """Return whether a kubelet reports progress that gives no reason to delete a pod."""
-    is_pod_update = seen.by.startswith(KUBELET_PREFIX) and seen.kind == "Pod"
-    return is_pod_update and (is_deleting(seen.obj) or not is_terminal(seen.obj))
+    is_pod_update = event.by.startswith(KUBELET_PREFIX) and event.kind == "Pod"
+    return is_pod_update and (is_deleting(event.obj) or not is_terminal(event.obj))
 
 
 def _filter_by_kind(
-    deletions: FrozenMap[str, tuple[int, int]], *kinds: str
+    deletions: FrozenMap[str, tuple[int, int]], *prefixes: str
 ) -> FrozenMap[str, tuple[int, int]]:
-    return FrozenMap({key: value for key, value in deletions.items() if key.startswith(kinds)})
+    """Keep the deletions of these kinds. A key is a kind, a space and the owner's UID."""
+    return FrozenMap({key: value for key, value in deletions.items() if key.startswith(prefixes)})
 
 
 def _written_fields(obj: Any, is_status: bool) -> Any:
@@ -115,51 +119,57 @@ def _written_fields(obj: Any, is_status: bool) -> Any:
 
 
 def _record_update(
-    writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent
+    writes: UnpromptedWrites, before: ControlPlane, event: ApiEvent
 ) -> UnpromptedWrites:
-    is_status = is_status_write(seen)
-    subject = f"{'the status of ' if is_status else ''}{seen.kind} {seen.key}"
-    earlier = writes.values.get(subject) or (_written_fields(seen.before, is_status),)
-    value, loop = _written_fields(seen.obj, is_status), ""
+    """Add an update to its object's values, and describe the loop that it completes, if any."""
+    is_status = is_status_write(event)
+    subject = f"{'the status of ' if is_status else ''}{event.kind} {event.key}"
+    earlier = writes.values.get(subject) or (_written_fields(event.before, is_status),)
+    value, loop = _written_fields(event.obj, is_status), ""
+    # The first comparison only avoids listing the pods.
     is_endless = len(earlier) > MAX_SUCCESSIVE_UPDATES and len(
         earlier
     ) > MAX_SUCCESSIVE_UPDATES + 2 * (len(before.objects("Pod")) + len(before.nodes))
     if is_endless or (value in earlier[:-1] and value != earlier[-1]):
-        if not has_received_all_events(before, ProcessName(seen.by)):
+        # A stale cache explains the repetition, so start counting again.
+        if not has_received_all_events(before, ProcessName(event.by)):
             earlier = ()
         elif is_endless:
-            loop = f"{seen.sentence()}: {subject} has been updated {len(earlier)} times in a row"
+            loop = f"{event.sentence()}: {subject} has been updated {len(earlier)} times in a row"
         elif earlier.count(value) + 1 >= HOT_LOOP_REPEATS:
-            loop = f"{seen.sentence()}: {subject} keeps changing back to an earlier value"
+            loop = f"{event.sentence()}: {subject} keeps changing back to an earlier value"
     values = writes.values
-    is_real = component_name_of(ProcessName(seen.by)) in before.config.real_components
-    if is_real and not is_status and value not in earlier and (owner := controller_of(seen.obj)):
+    is_real = component_name_of(ProcessName(event.by)) in before.config.real_components
+    if is_real and not is_status and value not in earlier and (owner := controller_of(event.obj)):
         # A real controller reports each step of a rollout, in which counts go up and down.
-        key = f"{seen.obj.metadata.namespace}/{owner.name}"
+        key = f"{event.obj.metadata.namespace}/{owner.name}"
         values = values.discard(f"the status of {owner.kind} {key}")
     values = values.set(subject, (*earlier, value))
     return UnpromptedWrites(writes.faults, values, writes.deletions, loop)
 
 
 def _record_deletion(
-    writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent
+    writes: UnpromptedWrites, before: ControlPlane, event: ApiEvent
 ) -> UnpromptedWrites:
-    owner, stored = controller_of(seen.obj), before.store.get(store_key(seen.kind, seen.key))
+    """Count the deletion of a replacement, and describe the loop that it completes, if any."""
+    owner, stored = controller_of(event.obj), before.store.get(store_key(event.kind, event.key))
     if owner is None or stored is None:
         return writes
-    subject = f"{seen.kind} {owner.uid}"
-    if (seen.kind == "Pod" and is_terminal(seen.obj)) or not has_received_all_events(
-        before, ProcessName(seen.by)
+    subject = f"{event.kind} {owner.uid}"
+    if (event.kind == "Pod" and is_terminal(event.obj)) or not has_received_all_events(
+        before, ProcessName(event.by)
     ):
         return evolve(writes, deletions=writes.deletions.discard(subject))
-    count, last = writes.deletions.get(subject, (0, 0))
-    if stored.create_revision < last:
+    count, last_deleted_at = writes.deletions.get(subject, (0, 0))
+    # An object that is older than the last deletion is not its replacement.
+    if stored.create_revision < last_deleted_at:
         return writes
     loop = (
-        f"{seen.sentence()}: {owner.kind} {owner.name} has had a {seen.kind} deleted and replaced "
+        f"{event.sentence()}: {owner.kind} {owner.name} "
+        f"has had a {event.kind} deleted and replaced "
         f"{count} times in a row"
     )
-    deletions = writes.deletions.set(subject, (count + 1, seen.resource_version))
+    deletions = writes.deletions.set(subject, (count + 1, event.resource_version))
     return evolve(writes, deletions=deletions, loop=loop if count >= HOT_LOOP_REPEATS else "")
 
 
@@ -169,7 +179,7 @@ def _record_deletion(
     reads=read_no_state,
     ghosts=(unprompted_writes,),
 )
-def controllers_do_not_hot_loop(nothing: None, writes: UnpromptedWrites) -> Iterator[str]:
+def controllers_do_not_hot_loop(no_state: None, writes: UnpromptedWrites) -> Iterator[str]:
     """Controllers do not keep updating an object, changing it back, or recreating and deleting it.
 
     A fault, or a write by a user, a kubelet or a timer-driven controller, is a reason to do so once

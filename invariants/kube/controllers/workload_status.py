@@ -65,7 +65,7 @@ def _lacks_revision(plane: ControlPlane, owner: Any, dependents: list[Any]) -> b
     within=rounds_to_converge,
     ghosts=(missed_wakeups,),
 )
-def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def workload_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
     """A ReplicaSet, StatefulSet or Deployment eventually reports its generation and pod counts.
 
     That holds even if it cannot create its pods.
@@ -73,13 +73,14 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
     for process in (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, DEPLOYMENT_CONTROLLER):
         owner_kind, kind = WORKLOAD_KINDS[process]
         for owner in plane.objects(owner_kind.kind) if has_process(plane, process) else ():
-            if is_deleting(owner) or (process, key_of(owner)) in asleep:
+            if is_deleting(owner) or (process, key_of(owner)) in missed_keys:
                 continue
             dependents = delivered_dependents(plane, process, owner, kind.kind)
             if dependents is None:
                 continue
             generation = {"observed_generation": owner.metadata.generation}
-            most = (
+            # A controller whose clock is ahead may count more pods as available.
+            max_counts = (
                 _expected_status_counts(owner, dependents, plane.clock + max_clock_skew(plane))
                 | generation
             )
@@ -87,7 +88,7 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
                 _expected_status_counts(owner, dependents, plane.clock) | generation
             ).items():
                 reported = getattr(owner.status, name)
-                if not count <= reported <= most[name] and not _lacks_revision(
+                if not count <= reported <= max_counts[name] and not _lacks_revision(
                     plane, owner, dependents
                 ):
                     yield (
@@ -98,10 +99,10 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
 
 @trigger("kube", sees=(ApiEvent,), of=("StatefulSet",))
 def statefulset_is_updated_on_delete(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A StatefulSet has the update strategy OnDelete."""
-    return (seen.before or seen.obj).spec.update_strategy.type == "OnDelete" and (seen.key,)
+    return (event.before or event.obj).spec.update_strategy.type == "OnDelete" and (event.key,)
 
 
 @transition(
@@ -110,6 +111,7 @@ def statefulset_is_updated_on_delete(
     sees=(ApiEvent,),
     of=("StatefulSet",),
     only=Only(writers=(STATEFUL_SET_CONTROLLER,), where=is_status_write),
+    # Anomaly C20: with OnDelete, currentRevision stays old after all pods have been replaced.
     anomaly="C20",
     unless=statefulset_is_updated_on_delete,
 )
@@ -117,13 +119,13 @@ def statefulset_current_revision_follows_completed_update(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A status that reports all pods as updated and ready has their revision as currentRevision."""
-    for seen in observed:
-        status, wanted = seen.obj.status, seen.obj.spec.replicas
-        is_observed = status.observed_generation == seen.obj.metadata.generation
+    for event in observed:
+        status, wanted = event.obj.status, event.obj.spec.replicas
+        is_observed = status.observed_generation == event.obj.metadata.generation
         is_complete = status.replicas == status.updated_replicas == status.ready_replicas == wanted
         if is_observed and is_complete and status.current_revision != status.update_revision:
             yield with_subject(
-                seen.key,
-                f"{seen.sentence()}: all its pods are ready at revision {status.update_revision}, "
+                event.key,
+                f"{event.sentence()}: all its pods are ready at revision {status.update_revision}, "
                 f"but currentRevision stays {status.current_revision}",
             )

@@ -42,16 +42,16 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
     """
     for machine in plane.machines.values():
         for sandbox in machine.pods.values():
-            held = [run for run in sandbox.containers if run.held_up_by]
-            is_held = held and sandbox.state == "running"
-            pod = plane.object(Pod.kind, sandbox.key) if is_held else None
+            waiting = [container for container in sandbox.containers if container.held_up_by]
+            is_waiting = waiting and sandbox.state == "running"
+            pod = plane.object(Pod.kind, sandbox.key) if is_waiting else None
             if pod is None or pod.metadata.uid != sandbox.uid:
                 continue
             if has_start_dependencies(
                 plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
             ):
                 yield (
-                    f"pod {sandbox.key} is still waiting ({held[0].held_up_by}), although its "
+                    f"pod {sandbox.key} is still waiting ({waiting[0].held_up_by}), although its "
                     "images, ConfigMaps and Secrets all exist"
                 )
 
@@ -65,7 +65,7 @@ def has_start_dependencies(
     never has what it needs.
     """
     namespace = pod.metadata.namespace
-    is_mounted = any(run.started_at is not None for run in sandbox.containers)
+    is_mounted = any(container.started_at is not None for container in sandbox.containers)
     return (
         all(each.image not in plane.config.missing_images for each in containers)
         and all(_WELL_FORMED_IMAGE.fullmatch(each.image) for each in containers)
@@ -141,22 +141,23 @@ def find_stale_mounts(plane: ControlPlane, node: str, pod: Pod, sandbox: Sandbox
 def is_running_normally(pod: Pod, sandbox: Sandbox) -> bool:
     """Return whether a container of the pod has started, and the pod is not being stopped."""
     is_stopping = sandbox.state != "running" or sandbox.evicted or sandbox.stops_since is not None
-    has_begun = any(run.started_at is not None for run in sandbox.containers)
-    return has_begun and is_active(pod) and not is_stopping
+    has_started = any(container.started_at is not None for container in sandbox.containers)
+    return has_started and is_active(pod) and not is_stopping
 
 
 @trigger("kube", sees=(ApiEvent, Corrupted), of=("ConfigMap", "Secret"))
 def configuration_was_written(
-    before: ControlPlane, seen: ApiEvent | Corrupted, after: ControlPlane
+    before: ControlPlane, event: ApiEvent | Corrupted, after: ControlPlane
 ) -> TriggerResult:
     """A ConfigMap or Secret is created, changed or deleted during the run."""
-    return (f"{seen.kind} {seen.key}",)
+    return (f"{event.kind} {event.key}",)
 
 
 @always(
     "kube",
     source="Kubernetes documentation: ConfigMaps, volumes",
     when=machines,
+    # Anomaly H14: replicas temporarily see different versions after an update.
     anomaly="H14",
     unless=configuration_was_written,
 )
@@ -166,12 +167,13 @@ def replicas_see_same_config_version(plane: ControlPlane) -> Iterator[str]:
     Kubernetes does not promise this for any update: each kubelet refreshes its volumes on its own
     schedule.
     """
-    seen: dict[tuple[str, str], tuple[int, str]] = {}
+    # By (owner UID, ConfigMap or Secret): the first pod's version, and that pod's description.
+    first_mounts: dict[tuple[str, str], tuple[int, str]] = {}
     for node, sandbox, pod in _pods_with_mounts(plane):
         owner = controller_of(pod)
         for name, version in sandbox.mounted.items() if owner is not None else ():
             uid = "" if owner is None else owner.uid
-            first = seen.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
+            first = first_mounts.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
             if first[0] != version:
                 yield with_subject(
                     name,

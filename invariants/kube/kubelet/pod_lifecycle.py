@@ -51,15 +51,18 @@ def init_containers_complete_before_later_containers_start(
 
     They must have run since the node last rebooted, unless the restart policy is Never.
     """
-    for node, sandbox, run, _ in started_containers(before, after):
-        for init in sandbox.containers[: sandbox.containers.index(run)]:
+    for node, sandbox, container, _ in started_containers(before, after):
+        for init in sandbox.containers[: sandbox.containers.index(container)]:
             if init.stage != "init":
                 continue
-            start = f"node {node} starts container {run.name} of pod {sandbox.key}"
+            description = f"node {node} starts container {container.name} of pod {sandbox.key}"
             if init.exit_code != 0 or init.state == "running":
-                yield f"{start} before its init container {init.name} has succeeded"
+                yield f"{description} before its init container {init.name} has succeeded"
             elif init.started_at is None and _restarts_containers(after, sandbox):
-                yield f"{start} in a new sandbox, in which init container {init.name} has not run"
+                yield (
+                    f"{description} in a new sandbox, in which "
+                    f"init container {init.name} has not run"
+                )
 
 
 def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
@@ -69,13 +72,14 @@ def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def mirror_pod_was_removed(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """Another client has removed a mirror pod, whose status the model writes without its UID."""
-    if seen.verb != "deleted" or MIRROR_ANNOTATION not in seen.obj.metadata.annotations:
+    if event.verb != "deleted" or MIRROR_ANNOTATION not in event.obj.metadata.annotations:
         return False
-    kubelet = KUBELET_PREFIX + seen.obj.spec.node_name
-    return seen.by != kubelet and [(kubelet, seen.key)]
+    kubelet = KUBELET_PREFIX + event.obj.spec.node_name
+    # The result names the (kubelet, pod key) whose violations are not reported, or is False.
+    return event.by != kubelet and [(kubelet, event.key)]
 
 
 @transition(
@@ -90,21 +94,23 @@ def kubelet_writes_status_only_of_its_own_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A kubelet reports only on pods bound to its node, never on a replacement of the same name."""
-    for seen in observed:
-        node, kubelet = seen.obj.spec.node_name, seen.by.removesuffix(ABANDONED_WRITER_SUFFIX)
-        if kubelet != KUBELET_PREFIX + node and not _restore_undid_binding(before, kubelet, seen):
-            where = f"is bound to node {node}" if node else "has no node"
-            message = f"{seen.sentence()}, although that pod ({seen.uid}) {where}"
-            yield with_subject((kubelet, seen.key), message)
+    for event in observed:
+        node, kubelet = event.obj.spec.node_name, event.by.removesuffix(ABANDONED_WRITER_SUFFIX)
+        if kubelet != KUBELET_PREFIX + node and not _restore_undid_binding(before, kubelet, event):
+            binding = f"is bound to node {node}" if node else "has no node"
+            message = f"{event.sentence()}, although that pod ({event.uid}) {binding}"
+            yield with_subject((kubelet, event.key), message)
 
 
-def _restore_undid_binding(plane: ControlPlane, kubelet: str, seen: ApiEvent) -> bool:
+def _restore_undid_binding(plane: ControlPlane, kubelet: str, event: ApiEvent) -> bool:
     """Return whether etcd was restored, and this very pod had been given to the kubelet."""
     if not was_fault_injected(plane, "restore etcd"):
         return False
     node = kubelet.removeprefix(KUBELET_PREFIX)
-    sent = last_delivered(plane, kubelet, f"{Pod.kind}@{node}", seen.key)
-    return seen.uid in plane.machines[node].pods or bool(sent and sent.metadata.uid == seen.uid)
+    cached = last_delivered(plane, kubelet, f"{Pod.kind}@{node}", event.key)
+    return event.uid in plane.machines[node].pods or bool(
+        cached and cached.metadata.uid == event.uid
+    )
 
 
 def _may_be_killed(pod: Pod | None, sandbox: Sandbox, now: int) -> bool:
@@ -127,21 +133,21 @@ def kubelet_kills_running_pod_only_after_grace_period(
 
     It may judge that by a stale version of the pod. Evicted, rejected and static pods are exempt.
     """
-    rejected = {seen.uid for seen in observed if isinstance(seen, PodRejected)}
-    for seen in observed:
-        kubelet, machine = KUBELET_PREFIX + seen.node, before.machines[seen.node]
-        sandbox = machine.pods.get(seen.uid)
-        if sandbox is None or sandbox.evicted or seen.uid in rejected:
+    rejected = {event.uid for event in observed if isinstance(event, PodRejected)}
+    for event in observed:
+        kubelet, machine = KUBELET_PREFIX + event.node, before.machines[event.node]
+        sandbox = machine.pods.get(event.uid)
+        if sandbox is None or sandbox.evicted or event.uid in rejected:
             continue
-        is_running = any(run.state == "running" for run in sandbox.containers)
-        if not is_running or not is_process_up(after, kubelet) or is_static_pod(machine, seen.pod):
+        is_running = any(container.state == "running" for container in sandbox.containers)
+        if not is_running or not is_process_up(after, kubelet) or is_static_pod(machine, event.pod):
             continue
-        sent = last_delivered(before, kubelet, f"{Pod.kind}@{seen.node}", seen.pod)
-        versions = (before.object(Pod.kind, seen.pod), sent)
+        cached = last_delivered(before, kubelet, f"{Pod.kind}@{event.node}", event.pod)
+        versions = (before.object(Pod.kind, event.pod), cached)
         if not any(
             _may_be_killed(each, sandbox, process_clock(after, kubelet)) for each in versions
         ):
-            yield f"{seen.sentence()}, although the pod has no grace period that has ended"
+            yield f"{event.sentence()}, although the pod has no grace period that has ended"
 
 
 @eventually(

@@ -32,13 +32,15 @@ from wavetank.model.interface import Action
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def pod_terminated_without_its_kubelet(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A user or the pod garbage collector made a pod terminal, which its kubelet may not know."""
-    if seen.kind != Pod.kind or seen.verb != "updated" or seen.by.startswith(KUBELET_PREFIX):
+    if event.kind != Pod.kind or event.verb != "updated" or event.by.startswith(KUBELET_PREFIX):
         return False
     return (
-        is_terminal(seen.obj) and seen.before.status.phase != seen.obj.status.phase and (seen.uid,)
+        is_terminal(event.obj)
+        and event.before.status.phase != event.obj.status.phase
+        and (event.uid,)
     )
 
 
@@ -55,7 +57,7 @@ def pod_terminal_phase_is_final(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    forgotten: frozenset[str],
+    restartable_uids: frozenset[str],
 ) -> Iterator[str]:
     """No component changes a pod's phase once it is Succeeded or Failed.
 
@@ -70,16 +72,17 @@ def pod_terminal_phase_is_final(
       the API server rejects a status that restarts a container against its restart policy
       (``ValidateContainerStateTransition``).
     """
-    for event, was, now in updated_objects(observed):
-        if not is_terminal(was) or was.status.phase == now.status.phase:
+    for event, old, new in updated_objects(observed):
+        if not is_terminal(old) or old.status.phase == new.status.phase:
             continue
-        if event.by.startswith(KUBECTL) or event.uid in forgotten:
+        if event.by.startswith(KUBECTL) or event.uid in restartable_uids:
             continue
-        if not _is_mirror_after_node_crash(after, was):
+        if not _is_mirror_after_node_crash(after, old):
             yield with_subject(
+                # The trigger in `unless` exempts only the kubelet's own writes.
                 event.uid if event.by.startswith(KUBELET_PREFIX) else None,
-                f"pod {key_of(now)} went from the terminal phase {was.status.phase} to "
-                f"{now.status.phase}",
+                f"pod {key_of(new)} went from the terminal phase {old.status.phase} to "
+                f"{new.status.phase}",
             )
 
 
@@ -102,7 +105,7 @@ def container_restart_count_never_decreases(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    forgotten: frozenset[str] = frozenset(),
+    restartable_uids: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A container's restartCount never decreases.
 
@@ -111,15 +114,15 @@ def container_restart_count_never_decreases(
     sets up again from an outdated status: after a stale list, or after it has overwritten a
     terminal phase that someone else set.
     """
-    for event, was, now in updated_objects(observed):
+    for event, old, new in updated_objects(observed):
         if (
-            not isinstance(now, Pod)
-            or event.by == f"kubelet-{now.spec.node_name}{ABANDONED_WRITER_SUFFIX}"
+            not isinstance(new, Pod)
+            or event.by == f"kubelet-{new.spec.node_name}{ABANDONED_WRITER_SUFFIX}"
         ):
             continue
-        counts = {each.name: each.restart_count for each in container_statuses(was)}
-        for each in container_statuses(now):
-            if each.restart_count < counts.get(each.name, 0) and event.uid not in forgotten:
+        counts = {each.name: each.restart_count for each in container_statuses(old)}
+        for each in container_statuses(new):
+            if each.restart_count < counts.get(each.name, 0) and event.uid not in restartable_uids:
                 yield with_subject(
                     event.uid,
                     f"restartCount of container {each.name} in pod {event.key} decreased from "

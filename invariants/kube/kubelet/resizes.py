@@ -33,6 +33,7 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
     The status lists the requests that the pod holds on the node.
     """
     for pod in plane.objects(Pod.kind):
+        # A pod at generation 1 has never been resized.
         if pod.metadata.generation < 2 or not is_active(pod):
             continue
         machine = plane.machines.get(pod.spec.node_name)
@@ -40,22 +41,22 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
         if machine is None or sandbox is None or sandbox.state != "running":
             continue
         desired = effective_requests(pod.spec)
-        is_resized = any(
+        needs_resize = any(
             desired.get(n, 0) != sandbox.requests.get(n, 0) for n in RESIZABLE_RESOURCES
         )
         reason = pending_resize_reason(pod)
-        expected = expected_resize_reason(machine, pod) if is_resized or reason else ""
+        expected = expected_resize_reason(machine, pod) if needs_resize or reason else ""
         if reason != expected:
             yield (
                 f"pod {key_of(pod)} has PodResizePending reason {reason or 'none'}; expected "
                 f"{expected or 'none'}"
             )
-        listed = effective_requests(spec_with_max_resources(pod, with_desired=False))
+        in_status = effective_requests(spec_with_max_resources(pod, with_desired=False))
         for name in RESIZABLE_RESOURCES:
-            held = sandbox.requests.get(name, 0)
-            if listed.get(name, 0) != held:
+            allocated = sandbox.requests.get(name, 0)
+            if in_status.get(name, 0) != allocated:
                 yield f"the status of pod {key_of(pod)} does not list the {name} that it holds"
-            if not expected and desired.get(name, 0) != held:
+            if not expected and desired.get(name, 0) != allocated:
                 yield f"pod {key_of(pod)} is not resized to its {name} request, although it fits"
 
 

@@ -38,16 +38,18 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
     for name, machine in plane.machines.items():
         if machine.gone and plane.object(Node.kind, name) is not None:
             continue
-        runs = {uid: each for uid, each in machine.pods.items() if each.state == "running"}
+        running = {uid: each for uid, each in machine.pods.items() if each.state == "running"}
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
         for pod in () if machine.gone else machine.static:
             sandbox = machine.pods.get(pod.metadata.uid)
             has_ended = sandbox and sandbox.containers and must_stop_pod(pod, sandbox, 0)
-            room = machine.node.status.allocatable
-            is_too_large = any(n > room.get(each, 0) for each, n in pod_requests(pod).items())
-            if pod.metadata.uid not in runs and not has_ended and not is_too_large:
+            allocatable = machine.node.status.allocatable
+            is_too_large = any(
+                n > allocatable.get(each, 0) for each, n in pod_requests(pod).items()
+            )
+            if pod.metadata.uid not in running and not has_ended and not is_too_large:
                 yield f"node {name} does not run its static pod {key_of(pod)}"
-        for uid, each in runs.items():
+        for uid, each in running.items():
             if each.key in static_uids:
                 continue
             if uid not in bound[name]:
@@ -56,7 +58,7 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
                     "to that node"
                 )
         for uid, pod in bound[name].items():
-            if uid not in runs and key_of(pod) not in static_uids:
+            if uid not in running and key_of(pod) not in static_uids:
                 yield f"node {name} does not run pod {key_of(pod)} ({uid}), which is bound to it"
 
 
@@ -94,6 +96,10 @@ def static_pod_runs_and_has_mirror_pod(plane: ControlPlane) -> Iterator[str]:
 
 
 def _is_wrongly_pending(mirror: Pod, sandbox: Sandbox) -> bool:
+    """Return whether the mirror pod is Pending although its containers imply another phase.
+
+    It may stay Pending while a container is starting.
+    """
     return mirror.status.phase == "Pending" != expected_phase(mirror, sandbox) and not any(
-        run.starting for run in sandbox.containers
+        container.starting for container in sandbox.containers
     )

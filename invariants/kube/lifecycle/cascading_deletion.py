@@ -36,16 +36,16 @@ DependentOwnerPairs = frozenset[tuple[str, str]]
     "kube", start=lambda plane: DependentOwnerPairs(), sees=(ApiEvent,), needs=has_real_components
 )
 def late_owner_references(
-    late: DependentOwnerPairs, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    late_refs: DependentOwnerPairs, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> DependentOwnerPairs:
     """The UIDs of dependent and owner, for each reference added during a foreground deletion."""
-    earlier = {each.uid for each in seen.before.metadata.owner_references} if seen.before else ()
-    for each in seen.obj.metadata.owner_references:
-        if each.uid not in earlier and is_resolvable_owner(seen.obj, each):
-            owners = (before.object(each.kind, key) for key in owner_keys(seen.obj, each))
+    old_uids = {ref.uid for ref in event.before.metadata.owner_references} if event.before else ()
+    for ref in event.obj.metadata.owner_references:
+        if ref.uid not in old_uids and is_resolvable_owner(event.obj, ref):
+            owners = (before.object(ref.kind, key) for key in owner_keys(event.obj, ref))
             if any(owner and waits_for_dependents(owner) for owner in owners):
-                late |= {(seen.uid, each.uid)}
-    return late
+                late_refs |= {(event.uid, ref.uid)}
+    return late_refs
 
 
 @eventually(
@@ -55,7 +55,9 @@ def late_owner_references(
     ghosts=(missed_wakeups, late_owner_references),
 )
 def gc_removes_dangling_owner_references(
-    plane: ControlPlane, asleep: MissedKeys = frozenset(), late: DependentOwnerPairs = frozenset()
+    plane: ControlPlane,
+    missed_keys: MissedKeys = frozenset(),
+    late_refs: DependentOwnerPairs = frozenset(),
 ) -> Iterator[str]:
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
@@ -63,23 +65,23 @@ def gc_removes_dangling_owner_references(
     miss a reference that is restored before its cache has shown the removal. The real one leaves
     a dependent that is added during a foreground deletion until the earlier dependents are gone.
     """
-    for name in (each for each in GARBAGE_COLLECTORS if has_process(plane, each)):
-        watched = sorted(watched_streams(plane, name).intersection(KINDS))
+    for collector in (each for each in GARBAGE_COLLECTORS if has_process(plane, each)):
+        watched = sorted(watched_streams(plane, collector).intersection(KINDS))
         for obj in (each for kind in watched for each in plane.objects(kind)):
             references = obj.metadata.owner_references
-            if asleep and (name, f"{obj.kind} {key_of(obj)}") in asleep:
+            if missed_keys and (collector, f"{obj.kind} {key_of(obj)}") in missed_keys:
                 continue
             if is_deleting(obj) or not all(
                 each.kind in watched and is_resolvable_owner(obj, each) for each in references
             ):
                 continue
             for each in references:
-                found = (plane.object(each.kind, key) for key in owner_keys(obj, each))
-                owner = next((o for o in found if o and o.metadata.uid == each.uid), None)
+                candidates = (plane.object(each.kind, key) for key in owner_keys(obj, each))
+                owner = next((o for o in candidates if o and o.metadata.uid == each.uid), None)
                 if (
                     owner
-                    and name in plane.config.real_components
-                    and (obj.metadata.uid, each.uid) in late
+                    and collector in plane.config.real_components
+                    and (obj.metadata.uid, each.uid) in late_refs
                 ):
                     continue
                 if owner is None or waits_for_dependents(owner):
@@ -104,24 +106,24 @@ def gc_updates_only_owner_refs_and_own_finalizers(
 
     It removes a finalizer only from an object that is being deleted, and undoes no other write.
     """
-    for seen in observed:
-        request = seen.request
-        if seen.by not in GARBAGE_COLLECTORS or isinstance(request, Delete) or not seen.before:
+    for event in observed:
+        request = event.request
+        if event.by not in GARBAGE_COLLECTORS or isinstance(request, Delete) or not event.before:
             continue
-        written = request.obj if isinstance(request, Update) else seen.obj
-        if (seen.kind, seen.key) != (written.kind, key_of(written)):
+        written = request.obj if isinstance(request, Update) else event.obj
+        if (event.kind, event.key) != (written.kind, key_of(written)):
             continue
-        old, new = seen.before.metadata, written.metadata
-        removable = COLLECTOR_FINALIZERS if is_deleting(seen.before) else ()
+        old, new = event.before.metadata, written.metadata
+        removable = COLLECTOR_FINALIZERS if is_deleting(event.before) else ()
         added = set(new.finalizers) - set(old.finalizers)
         for name in sorted(added | set(old.finalizers).difference(new.finalizers, removable)):
             verb = "added" if name in added else "removed"
-            yield f"{seen.sentence()}: finalizer {name} was {verb}"
-        known = {each.uid for each in old.owner_references}
-        for each in (each for each in new.owner_references if each.uid not in known):
-            yield f"{seen.sentence()}: an ownerReference to {each.kind} {each.name} was added"
-        labels = [old.labels]
-        if seen.kind == "Job" and not old.labels:  # the API server defaults them on any write
-            labels.append(seen.before.spec.template.labels)
-        if new.labels not in labels or old.annotations != new.annotations:
-            yield f"{seen.sentence()}: its labels or annotations were changed"
+            yield f"{event.sentence()}: finalizer {name} was {verb}"
+        old_uids = {each.uid for each in old.owner_references}
+        for each in (each for each in new.owner_references if each.uid not in old_uids):
+            yield f"{event.sentence()}: an ownerReference to {each.kind} {each.name} was added"
+        allowed_labels = [old.labels]
+        if event.kind == "Job" and not old.labels:  # the API server defaults them on any write
+            allowed_labels.append(event.before.spec.template.labels)
+        if new.labels not in allowed_labels or old.annotations != new.annotations:
+            yield f"{event.sentence()}: its labels or annotations were changed"

@@ -47,21 +47,22 @@ def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> 
     corrupt storage may have changed it.
     """
     namespaces = ("", obj.metadata.namespace)
-    for each in all_objects(plane):
-        if each.metadata.uid == owner.uid and each.metadata.namespace in namespaces:
-            names = each.kind.partition(".")[0], each.metadata.name
+    for candidate in all_objects(plane):
+        if candidate.metadata.uid == owner.uid and candidate.metadata.namespace in namespaces:
+            names = candidate.kind.partition(".")[0], candidate.metadata.name
             is_named = names == (owner.kind, owner.name)
-            return each if is_named or was_fault_injected(plane, "flip bit") else None
+            return candidate if is_named or was_fault_injected(plane, "flip bit") else None
     return None
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
 def owner_lost_foreground_finalizer(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """An object loses its foregroundDeletion finalizer, but another finalizer keeps it."""
-    has_waited = seen.verb == "updated" and waits_for_dependents(seen.before)
-    return has_waited and not waits_for_dependents(seen.obj) and (seen.uid,)
+    was_waiting = event.verb == "updated" and waits_for_dependents(event.before)
+    # The result names the owner whose violations are not reported, or is False.
+    return was_waiting and not waits_for_dependents(event.obj) and (event.uid,)
 
 
 OwnersAfterConflict = frozenset[tuple[str, tuple[OwnerReference, ...] | None]]
@@ -76,10 +77,10 @@ OwnersAfterConflict = frozenset[tuple[str, tuple[OwnerReference, ...] | None]]
     only=Only(requests=(Delete, Get)),
 )
 def owners_read_after_delete_conflict(
-    reads: OwnersAfterConflict, before: ControlPlane, seen: Answered, after: ControlPlane
+    reads: OwnersAfterConflict, before: ControlPlane, answered: Answered, after: ControlPlane
 ) -> OwnersAfterConflict:
     """The objects that a collector read again because its deletion conflicted."""
-    request, response = seen.request, seen.response
+    request, response = answered.request, answered.response
     if isinstance(request, Delete):
         return reads | {(request.uid, None)} if response.code == 409 and request.uid else reads
     if not reads or not response.ok or (response.obj.metadata.uid, None) not in reads:
@@ -108,12 +109,16 @@ def gc_never_deletes_object_with_live_owner(
     An owner that is being deleted in the foreground does not count. Nor does one that was: the
     deletion has preconditions only on the dependent (``deleteObject`` in ``operations.go``).
     """
-    yield from (why for is_new, why in _live_owner_evidence(before, observed, reads) if not is_new)
+    yield from (
+        message for is_new, message in _live_owner_evidence(before, observed, reads) if not is_new
+    )
 
 
 @transition(
     "kube",
     source="garbagecollector/operations.go: deleteObject, after a conflict",
+    # Anomaly I20: the retry has no resourceVersion, so it deletes an object that has just been
+    # given a live owner.
     anomaly="I20",
     ghosts=(owners_read_after_delete_conflict,),
     unless=owners_read_after_delete_conflict,
@@ -130,36 +135,40 @@ def gc_retried_delete_keeps_adopted_object(
     """A deletion that is retried after a conflict spares an object that has just got an owner."""
     if reads:
         yield from (
-            str(why) for is_new, why in _live_owner_evidence(before, observed, reads) if is_new
+            str(message)
+            for is_new, message in _live_owner_evidence(before, observed, reads)
+            if is_new
         )
 
 
 def _live_owner_evidence(
     before: ControlPlane, observed: tuple[ApiEvent, ...], reads: OwnersAfterConflict
 ) -> Iterator[tuple[bool, str]]:
-    """For each live owner of a collected object, yield whether it is newer than the read before a
-    retried deletion, and evidence.
+    """Yield (is new, message) for each live owner of an object that the collector deleted.
+
+    An owner is new if it was added after the read that preceded a retried deletion.
     """
-    for seen in observed:
+    for event in observed:
         if (
-            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
-            or not isinstance(seen.request, Delete)
-            or seen.before is None
+            event.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
+            or not isinstance(event.request, Delete)
+            or event.before is None
         ):
             continue
-        for reference in seen.before.metadata.owner_references:
-            owner = _find_owner(before, seen.before, reference)
-            waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
-            if owner is not None and not (waits and is_deleting(owner)):
-                is_new = seen.request.resource_version is None and any(
-                    uid == seen.uid and owners is not None and reference not in owners
+        for reference in event.before.metadata.owner_references:
+            owner = _find_owner(before, event.before, reference)
+            is_foreground = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
+            if owner is not None and not (is_foreground and is_deleting(owner)):
+                is_new_owner = event.request.resource_version is None and any(
+                    uid == event.uid and owners is not None and reference not in owners
                     for uid, owners in reads
                 )
                 yield (
-                    is_new,
+                    is_new_owner,
                     with_subject(
                         reference.uid,
-                        f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
+                        f"the garbage collector deleted {event.kind} "
+                        f"{event.key}, although its owner "
                         f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists",
                     ),
                 )
@@ -176,17 +185,17 @@ def gc_keeps_references_to_live_owners(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The garbage collector removes only references to owners that are absent or being deleted."""
-    for seen in observed:
+    for event in observed:
         if (
-            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) in GARBAGE_COLLECTORS
-            and seen.verb == "updated"
+            event.by.removesuffix(ABANDONED_WRITER_SUFFIX) in GARBAGE_COLLECTORS
+            and event.verb == "updated"
         ):
-            kept = {each.uid for each in seen.obj.metadata.owner_references}
-            for each in seen.before.metadata.owner_references:
-                owner = None if each.uid in kept else _find_owner(before, seen.before, each)
+            kept = {ref.uid for ref in event.obj.metadata.owner_references}
+            for ref in event.before.metadata.owner_references:
+                owner = None if ref.uid in kept else _find_owner(before, event.before, ref)
                 if owner is not None and not is_deleting(owner):
                     yield (
-                        f"{seen.sentence()}: the ownerReference to {owner.kind} {key_of(owner)} "
+                        f"{event.sentence()}: the ownerReference to {owner.kind} {key_of(owner)} "
                         "was removed, although that owner still exists"
                     )
 
@@ -195,6 +204,8 @@ def gc_keeps_references_to_live_owners(
     "kube",
     source="Kubernetes documentation: Garbage Collection",
     within=rounds_to_converge,
+    # Anomaly I7: if an owner is recreated under its name while the collector's watch is broken, its
+    # old dependents are not deleted.
     anomaly="I7",
     unless=owner_was_replaced_during_relist,
 )
@@ -222,9 +233,7 @@ def gc_eventually_deletes_objects_of_deleted_owners(plane: ControlPlane) -> Iter
 def _is_owner_kind_known(
     plane: ControlPlane, watched: set[str], obj: KubeObject, owner: OwnerReference
 ) -> bool:
-    """Return whether the collector knows the owner's kind. It ignores dependents of unknown
-    kinds.
-    """
+    """Return whether the collector knows the owner's kind, and so collects its dependents."""
     if is_out_of_scope(obj, owner):
         return False
     if "/" not in owner.api_version and owner.api_version not in ("", "v1"):
@@ -239,16 +248,16 @@ def _is_owner_kind_known(
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), only=Only(verbs=("created",)))
 def an_owner_came_again(
-    has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    was_recreated: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether an object was ever created while a deleted object of its name still had
     dependents.
     """
-    if has_been or seen.verb != "created" or seen.kind in ("Pod", "Lease"):
-        return has_been
-    meta = seen.obj.metadata
+    if was_recreated or event.verb != "created" or event.kind in ("Pod", "Lease"):
+        return was_recreated
+    meta = event.obj.metadata
     return any(
-        owner.kind == seen.kind and owner.name == meta.name and owner.uid != meta.uid
+        owner.kind == event.kind and owner.name == meta.name and owner.uid != meta.uid
         for kv in after.store.keys.values()
         for owner in kv.value.metadata.owner_references
         if kv.value.metadata.namespace == meta.namespace
@@ -262,6 +271,6 @@ def an_owner_came_again(
     reads=read_no_state,
     needs=lambda plane: plane.user_operations_left > 1,
 )
-def gc_owner_recreated_with_same_name(nothing: None, came_again: bool) -> bool:
+def gc_owner_recreated_with_same_name(no_state: None, was_recreated: bool) -> bool:
     """A dependent has outlived its owner, and a new object has that owner's name."""
-    return came_again
+    return was_recreated

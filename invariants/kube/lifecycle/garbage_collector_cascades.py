@@ -19,16 +19,17 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
 
-def _had_orphan_finalizer(seen: ApiEvent) -> bool:
-    return seen.before is not None and ORPHAN_FINALIZER in seen.before.metadata.finalizers
+def _had_orphan_finalizer(event: ApiEvent) -> bool:
+    return event.before is not None and ORPHAN_FINALIZER in event.before.metadata.finalizers
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(verbs=("updated",), where=_had_orphan_finalizer))
 def orphan_finalizer_was_removed(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """An object loses its orphan finalizer, which a stale cache may still show."""
-    return ORPHAN_FINALIZER not in seen.obj.metadata.finalizers and (seen.uid,)
+    # The result names the object whose violations are not reported, or is False.
+    return ORPHAN_FINALIZER not in event.obj.metadata.finalizers and (event.uid,)
 
 
 @transition(
@@ -42,10 +43,11 @@ def cascading_deletion_orphans_no_dependents(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """The garbage collector orphans an object's dependents only if that object asks for it."""
-    for seen in observed:
-        if ORPHAN_FINALIZER in seen.obj.metadata.finalizers and not _had_orphan_finalizer(seen):
+    for event in observed:
+        if ORPHAN_FINALIZER in event.obj.metadata.finalizers and not _had_orphan_finalizer(event):
             yield with_subject(
-                seen.uid,
-                f"the garbage collector deleted {seen.kind} {seen.key} with the Orphan policy, so "
+                event.uid,
+                f"the garbage collector deleted {event.kind} "
+                f"{event.key} with the Orphan policy, so "
                 "its dependents outlive a cascading deletion",
             )

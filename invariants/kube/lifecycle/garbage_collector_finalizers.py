@@ -59,49 +59,53 @@ class OrphanedDependents:
     owners: FrozenMap[str, tuple[str, ...]] = FrozenMap()
 
 
-def _overrides_orphan_policy(seen: ApiEvent) -> bool:
+def _overrides_orphan_policy(event: ApiEvent) -> bool:
     """Return whether a deletion with another policy, or a user, removes the orphan finalizer."""
-    if seen.before is None or ORPHAN_FINALIZER not in seen.before.metadata.finalizers:
+    if event.before is None or ORPHAN_FINALIZER not in event.before.metadata.finalizers:
         return False
-    if isinstance(seen.request, Delete):
-        return seen.request.propagation in ("Foreground", "Background")
-    is_removed = seen.verb == "deleted" or ORPHAN_FINALIZER not in seen.obj.metadata.finalizers
-    return is_removed and seen.by.startswith((KUBECTL, CLIENTS_PROCESS))
+    if isinstance(event.request, Delete):
+        return event.request.propagation in ("Foreground", "Background")
+    is_removed = event.verb == "deleted" or ORPHAN_FINALIZER not in event.obj.metadata.finalizers
+    return is_removed and event.by.startswith((KUBECTL, CLIENTS_PROCESS))
 
 
-def _may_restore_owner_reference(seen: ApiEvent) -> bool:
-    had = {each.uid for each in seen.before.metadata.owner_references} if seen.before else set()
-    if any(each.uid not in had for each in seen.obj.metadata.owner_references):
+def _may_restore_owner_reference(event: ApiEvent) -> bool:
+    old_uids = (
+        {each.uid for each in event.before.metadata.owner_references} if event.before else set()
+    )
+    if any(each.uid not in old_uids for each in event.obj.metadata.owner_references):
         return True
-    return seen.kind == "PersistentVolumeClaim" and seen.by.startswith("statefulset-controller")
+    return event.kind == "PersistentVolumeClaim" and event.by.startswith("statefulset-controller")
 
 
 def _drop_uncached_dependents(
-    left: OrphanedDependents, before: ControlPlane, seen: ApiEvent
+    orphans: OrphanedDependents, before: ControlPlane, event: ApiEvent
 ) -> OrphanedDependents:
-    """Drop the dependents that a collector lacks as it updates their owner, after a restart."""
+    """Drop the dependents that a restarted collector has not cached as it updates their owner."""
     if not was_fault_injected(before, "crash process"):
-        return left
-    shown = {
+        return orphans
+    cached_uids = {
         each.metadata.uid
-        for each in delivered_objects(before, seen.by)
-        if any(owner.uid == seen.uid for owner in each.metadata.owner_references)
+        for each in delivered_objects(before, event.by)
+        if any(owner.uid == event.uid for owner in each.metadata.owner_references)
     }
     owners = {
-        dependent: tuple(uid for uid in uids if uid != seen.uid or dependent in shown)
-        for dependent, uids in left.owners.items()
+        dependent: tuple(uid for uid in uids if uid != event.uid or dependent in cached_uids)
+        for dependent, uids in orphans.owners.items()
     }
     return OrphanedDependents(FrozenMap(owners))
 
 
-def _drop_relisted_dependents(left: OrphanedDependents, seen: Notified) -> OrphanedDependents:
-    """Drop the dependents whose references reach a collector again: its list lacked them."""
-    for event in seen.events if left.owners else ():
+def _drop_relisted_dependents(
+    orphans: OrphanedDependents, notified: Notified
+) -> OrphanedDependents:
+    """Drop the dependents whose references reach a collector anew, as its list lacked them."""
+    for event in notified.events if orphans.owners else ():
         metadata = event.obj.metadata
-        had = event.old.metadata.owner_references if event.old else ()
-        if metadata.uid in left.owners and set(metadata.owner_references).difference(had):
-            left = OrphanedDependents(left.owners.discard(metadata.uid))
-    return left
+        old_refs = event.old.metadata.owner_references if event.old else ()
+        if metadata.uid in orphans.owners and set(metadata.owner_references).difference(old_refs):
+            orphans = OrphanedDependents(orphans.owners.discard(metadata.uid))
+    return orphans
 
 
 @ghost(
@@ -111,7 +115,10 @@ def _drop_relisted_dependents(left: OrphanedDependents, seen: Notified) -> Orpha
     by=GARBAGE_COLLECTORS,
 )
 def orphaned_dependents(
-    left: OrphanedDependents, before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
+    orphans: OrphanedDependents,
+    before: ControlPlane,
+    event: ApiEvent | Notified,
+    after: ControlPlane,
 ) -> OrphanedDependents:
     """The dependents of owners that were deleted with the Orphan policy.
 
@@ -121,36 +128,36 @@ def orphaned_dependents(
     reference, as may a StatefulSet controller that has not seen the deletion
     (``UpdatePodClaimForRetentionPolicy``).
     """
-    if isinstance(seen, Notified):
-        return _drop_relisted_dependents(left, seen)
-    metadata = seen.obj.metadata
-    if _overrides_orphan_policy(seen):
-        pairs = left.owners.items()
+    if isinstance(event, Notified):
+        return _drop_relisted_dependents(orphans, event)
+    metadata = event.obj.metadata
+    if _overrides_orphan_policy(event):
+        pairs = orphans.owners.items()
         return OrphanedDependents(
-            FrozenMap({k: tuple(u for u in uids if u != seen.uid) for k, uids in pairs})
+            FrozenMap({k: tuple(u for u in uids if u != event.uid) for k, uids in pairs})
         )
-    if left.owners and seen.by in GARBAGE_COLLECTORS and not isinstance(seen.request, Delete):
-        left = _drop_uncached_dependents(left, before, seen)
-    if seen.uid in left.owners and _may_restore_owner_reference(seen):
-        return OrphanedDependents(left.owners.discard(seen.uid))
-    if ORPHAN_FINALIZER not in metadata.finalizers or not is_deleting(seen.obj):
-        return left
-    if seen.before is not None and is_deleting(seen.before):
-        return left
-    owners = left.owners
+    if orphans.owners and event.by in GARBAGE_COLLECTORS and not isinstance(event.request, Delete):
+        orphans = _drop_uncached_dependents(orphans, before, event)
+    if event.uid in orphans.owners and _may_restore_owner_reference(event):
+        return OrphanedDependents(orphans.owners.discard(event.uid))
+    if ORPHAN_FINALIZER not in metadata.finalizers or not is_deleting(event.obj):
+        return orphans
+    if event.before is not None and is_deleting(event.before):
+        return orphans
+    owners = orphans.owners
     collectors = [
         name
         for name in GARBAGE_COLLECTORS
-        if is_watching_stream(after, name, seen.kind)
+        if is_watching_stream(after, name, event.kind)
         or is_watching_stream(after, name, ALL_KINDS_STREAM)
     ]
     for obj in (each for name in collectors for each in delivered_objects(after, name)):
         references = obj.metadata.owner_references
-        is_owned = any((each.uid, each.name) == (seen.uid, metadata.name) for each in references)
+        is_owned = any((each.uid, each.name) == (event.uid, metadata.name) for each in references)
         is_valid = is_owned and metadata.namespace in ("", obj.metadata.namespace)
         if is_valid and after.stored_object(obj.kind, key_of(obj)) == obj:
             uid = obj.metadata.uid
-            owners = owners.set(uid, (*owners.get(uid, ()), seen.uid))
+            owners = owners.set(uid, (*owners.get(uid, ()), event.uid))
     return OrphanedDependents(owners)
 
 
@@ -166,52 +173,54 @@ def gc_orphan_policy_keeps_dependents(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    left: OrphanedDependents,
+    orphans: OrphanedDependents,
 ) -> Iterator[str]:
     """Dependents of an owner deleted with the Orphan policy are not garbage collected for that
     owner.
     """
-    for seen in observed:
+    for event in observed:
         if (
-            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
-            or not isinstance(seen.request, Delete)
-            or seen.before is None
+            event.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
+            or not isinstance(event.request, Delete)
+            or event.before is None
         ):
             continue
-        gone = left.owners.get(seen.uid, ())
-        for owner in seen.before.metadata.owner_references:
-            if owner.uid in gone:
+        orphaning_owners = orphans.owners.get(event.uid, ())
+        for owner in event.before.metadata.owner_references:
+            if owner.uid in orphaning_owners:
                 yield (
-                    f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
+                    f"the garbage collector deleted {event.kind} {event.key}, although its owner "
                     f"{owner.kind} {owner.name} ({owner.uid}) was deleted with "
                     "propagationPolicy=Orphan"
                 )
 
 
 OWNERSHIP_CYCLE = "cycle"
-"""The subject of a deletion that a cycle of waiting objects blocks."""
+"""Stands in for a UID where a cycle of waiting objects blocks a deletion."""
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
 def foreground_deletion_cycle(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """Objects that are being deleted in the foreground block each other in a cycle."""
-    if not seen.obj.metadata.owner_references or not waits_for_dependents(seen.obj):
+    if not event.obj.metadata.owner_references or not waits_for_dependents(event.obj):
         return False
-    return {OWNERSHIP_CYCLE} & set(_blocking_dependents(seen.obj, tuple(all_objects(after))))
+    return {OWNERSHIP_CYCLE} & set(_blocking_dependents(event.obj, tuple(all_objects(after))))
 
 
 @eventually(
     "kube",
     source="Kubernetes documentation: Garbage Collection, finalizers",
+    # Anomaly I4: two objects that own each other and are both deleted in the foreground can wait
+    # for each other forever.
     anomaly="I4",
     unless=foreground_deletion_cycle,
     within=rounds_to_converge,
     ghosts=(missed_wakeups,),
 )
 def gc_eventually_removes_its_finalizers(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """The garbage collector eventually removes its finalizer from an object that is deleted.
 
@@ -220,37 +229,44 @@ def gc_eventually_removes_its_finalizers(
     object that is not yet being deleted. The collector can also miss a dependent whose reference
     is restored before its cache has shown the removal.
     """
-    stalled = keys_stalled_by("I21", asleep)
-    yield from (why for key, why in _stuck_deletions(plane, asleep) if key not in stalled)
+    # The next invariant covers the deletions that anomaly I21 has stalled.
+    stalled = keys_stalled_by("I21", missed_keys)
+    yield from (
+        message for key, message in _stuck_deletions(plane, missed_keys) if key not in stalled
+    )
 
 
 @eventually(
     "kube",
     source="Kubernetes documentation: Garbage Collection, foreground cascading deletion",
     within=rounds_to_converge,
+    # Anomaly I21: if a dependent's name is reused while the collector's watch is broken, its
+    # owner's foreground deletion never ends.
     anomaly="I21",
     ghosts=(missed_wakeups,),
     unless=missed_wakeups,
 )
 def gc_foreground_deletion_ignores_replaced_dependent(
-    plane: ControlPlane, asleep: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys
 ) -> Iterator[str]:
     """A foreground deletion ends even if another object has taken the name of a dependent."""
-    if stalled := keys_stalled_by("I21", asleep):
-        yield from (str(why) for key, why in _stuck_deletions(plane, asleep) if key in stalled)
+    if stalled := keys_stalled_by("I21", missed_keys):
+        yield from (
+            str(message) for key, message in _stuck_deletions(plane, missed_keys) if key in stalled
+        )
 
 
-def _stuck_deletions(plane: ControlPlane, asleep: MissedKeys) -> Iterator[tuple[str, str]]:
+def _stuck_deletions(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[tuple[str, str]]:
     """Yield the work queue key of each object that keeps a finalizer needlessly, and evidence."""
     watched = watched_streams(plane, *GARBAGE_COLLECTORS)
     if not watched:
         return
     objects = tuple(all_objects(plane))
-    missed = {key for name, key in asleep if name in GARBAGE_COLLECTORS}
+    missed = {key for name, key in missed_keys if name in GARBAGE_COLLECTORS}
     for obj in objects:
         finalizers = obj.metadata.finalizers
-        held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
-        if not held or not is_deleting(obj) or obj.kind not in watched:
+        has_gc_finalizer = any(each in COLLECTOR_FINALIZERS for each in finalizers)
+        if not has_gc_finalizer or not is_deleting(obj) or obj.kind not in watched:
             continue
         if obj.metadata.deletion_timestamp == plane.clock:
             continue  # judged in the next round: the Jobs of a CronJob may be deleted forever
@@ -267,30 +283,34 @@ def _stuck_deletions(plane: ControlPlane, asleep: MissedKeys) -> Iterator[tuple[
 
 
 def _blocking_dependents(
-    owner: Any, objects: tuple[Any, ...], missed: Container[str] = (), above: tuple[str, ...] = ()
+    owner: Any,
+    objects: tuple[Any, ...],
+    missed: Container[str] = (),
+    ancestors: tuple[str, ...] = (),
 ) -> Iterator[str]:
-    """Yield the UID of each awaited dependent that has a reason to remain, or ``OWNERSHIP_CYCLE``.
+    """Yield the UID of each awaited dependent that has a reason to remain.
 
-    ``missed`` has the work queue keys of the objects that the collector may never process.
-    ``above`` has the UIDs of the objects that wait for this owner.
+    Yield ``OWNERSHIP_CYCLE`` if the dependents lead back to a waiting object. ``missed`` has the
+    work queue keys of the objects that the collector may never process. ``ancestors`` has the UIDs
+    of the objects that wait for this owner.
     """
     uid = owner.metadata.uid
     for obj in objects if waits_for_dependents(owner) else ():
-        for each in obj.metadata.owner_references:
-            if each.uid == uid and each.block_owner_deletion:
-                is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
+        for ref in obj.metadata.owner_references:
+            if ref.uid == uid and ref.block_owner_deletion:
+                has_other_finalizer = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
                 is_missed = f"{obj.kind} {key_of(obj)}" in missed
                 is_invalid = any(
                     lacks_crd(e, objects) if is_custom_owner(e) else not is_resolvable_owner(obj, e)
                     for e in obj.metadata.owner_references
                 )
-                if is_held or is_stopping or is_missed or is_invalid:
+                if has_other_finalizer or is_stopping or is_missed or is_invalid:
                     yield obj.metadata.uid
-                if obj.metadata.uid in (*above, uid):
+                if obj.metadata.uid in (*ancestors, uid):
                     yield OWNERSHIP_CYCLE
                 else:
-                    yield from _blocking_dependents(obj, objects, missed, (*above, uid))
+                    yield from _blocking_dependents(obj, objects, missed, (*ancestors, uid))
 
 
 @sometimes(

@@ -53,13 +53,15 @@ def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
         if not is_deleting(namespace) or namespace.metadata.finalizers:
             continue
         name = namespace.metadata.name
-        inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
-        others = [each for each in namespace.spec.finalizers if each != NAMESPACE_FINALIZER]
-        if not others and not any(obj.metadata.finalizers for obj in inside):
+        contents = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
+        other_finalizers = [
+            each for each in namespace.spec.finalizers if each != NAMESPACE_FINALIZER
+        ]
+        if not other_finalizers and not any(obj.metadata.finalizers for obj in contents):
             yield with_subject(
                 name,
                 f"namespace {name} is stuck in Terminating with "
-                f"{format_count(len(inside), 'object')}, although no finalizer blocks it",
+                f"{format_count(len(contents), 'object')}, although no finalizer blocks it",
             )
 
 
@@ -77,8 +79,8 @@ def namespace_emptied_only_when_terminating(
     It removes no finalizer but its own. The rule is not checked where a namespace can be finalized
     and recreated during a sync: with external clients, leader election or a replicated etcd.
     """
-    for seen in observed:
-        if seen.by != NAMESPACE_CONTROLLER or not seen.before or seen.kind in BOOKKEEPING_KINDS:
+    for event in observed:
+        if event.by != NAMESPACE_CONTROLLER or not event.before or event.kind in BOOKKEEPING_KINDS:
             continue
         if (
             has_process(before, CLIENTS_PROCESS)
@@ -86,31 +88,33 @@ def namespace_emptied_only_when_terminating(
             or before.config.controller_replicas > 1
         ):
             return
-        name = seen.obj.metadata.namespace or seen.key
+        name = event.obj.metadata.namespace or event.key
         namespace = before.object(Namespace.kind, name)
         if namespace is None or not is_deleting(namespace):
-            yield f"{seen.sentence()}, although namespace {name} is not terminating"
-        elif isinstance(seen.request, Finalize):
+            yield f"{event.sentence()}, although namespace {name} is not terminating"
+        elif isinstance(event.request, Finalize):
             for each in set(namespace.spec.finalizers) - {
                 NAMESPACE_FINALIZER,
-                *seen.request.finalizers,
+                *event.request.finalizers,
             }:
-                yield f"{seen.sentence()}: it removed the finalizer {each} of another controller"
+                yield f"{event.sentence()}: it removed the finalizer {each} of another controller"
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(verbs=("created",)))
 def admitted_before_termination_was_known(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """An object is created in a terminating namespace, by a lagging server or a slow handler."""
-    name = seen.obj.metadata.namespace
-    namespace = before.object(Namespace.kind, name) if seen.verb == "created" and name else None
+    name = event.obj.metadata.namespace
+    namespace = before.object(Namespace.kind, name) if event.verb == "created" and name else None
+    # The result names the namespace whose violations are not reported, or is False.
     return namespace is not None and is_deleting(namespace) and (name,)
 
 
 @transition(
     "kube",
     source="namespace/deletion: all content is deleted first",
+    # Anomaly I5: a lagging API server admits an object into a namespace that was already emptied.
     anomaly="I5",
     unless=admitted_before_termination_was_known,
     sees=(ApiEvent,),
@@ -125,16 +129,16 @@ def namespace_removed_only_when_empty(
     controller's last list. Upstream narrows this race with a delay of five seconds
     (``namespaceDeletionGracePeriod`` in ``namespace_controller.go``), but does not close it.
     """
-    for seen in observed:
-        is_finalized = seen.by == NAMESPACE_CONTROLLER and isinstance(seen.request, Finalize)
-        if seen.kind != Namespace.kind or not (seen.verb == "deleted" or is_finalized):
+    for event in observed:
+        is_finalized = event.by == NAMESPACE_CONTROLLER and isinstance(event.request, Finalize)
+        if event.kind != Namespace.kind or not (event.verb == "deleted" or is_finalized):
             continue
-        inside = [obj for obj in all_objects(after) if obj.metadata.namespace == seen.key]
-        if inside:
-            first = f"{inside[0].kind} {key_of(inside[0])}"
-            verb = "removed" if seen.verb == "deleted" else "finalized"
+        contents = [obj for obj in all_objects(after) if obj.metadata.namespace == event.key]
+        if contents:
+            first = f"{contents[0].kind} {key_of(contents[0])}"
+            verb = "removed" if event.verb == "deleted" else "finalized"
             yield with_subject(
-                seen.key, f"namespace {seen.key} was {verb} while it still contains {first}"
+                event.key, f"namespace {event.key} was {verb} while it still contains {first}"
             )
 
 
@@ -153,16 +157,16 @@ def namespace_terminating_rejects_creates(
     """
     if after.etcd is not None:
         return
-    for seen in observed:
-        namespace = seen.obj.metadata.namespace
-        if seen.verb != "created" or not namespace or is_in_flight(before, seen.request):
+    for event in observed:
+        namespace = event.obj.metadata.namespace
+        if event.verb != "created" or not namespace or is_in_flight(before, event.request):
             continue
         server = before.connections.get(
-            ProcessName(seen.by), before.connections.get(CLIENTS_PROCESS)
+            ProcessName(event.by), before.connections.get(CLIENTS_PROCESS)
         )
-        known = watch_cache_contents(before, Namespace.kind).get(server or "", {}).get(namespace)
-        if known is not None and is_deleting(known.obj):
-            yield f"{seen.sentence()}, although namespace {namespace} is terminating"
+        cached = watch_cache_contents(before, Namespace.kind).get(server or "", {}).get(namespace)
+        if cached is not None and is_deleting(cached.obj):
+            yield f"{event.sentence()}, although namespace {namespace} is terminating"
 
 
 @transition(
@@ -176,15 +180,15 @@ def namespace_deletion_removes_pods_first(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The namespace controller deletes other resources only after all pods are gone."""
-    for seen in observed:
-        if seen.by != NAMESPACE_CONTROLLER or seen.kind in ("Pod", Namespace.kind):
+    for event in observed:
+        if event.by != NAMESPACE_CONTROLLER or event.kind in ("Pod", Namespace.kind):
             continue
-        namespace = seen.obj.metadata.namespace
+        namespace = event.obj.metadata.namespace
         for pod in before.objects("Pod"):
             if pod.metadata.namespace == namespace:
                 yield with_subject(
                     namespace,
-                    f"{seen.sentence()} while pod {key_of(pod)} is still terminating; pods must "
+                    f"{event.sentence()} while pod {key_of(pod)} is still terminating; pods must "
                     "be removed before other resources",
                 )
                 break
@@ -196,12 +200,14 @@ def namespace_deletion_removes_pods_first(
     within=rounds_to_converge,
     ghosts=(missed_wakeups,),
 )
-def namespace_has_default_service_account(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def namespace_has_default_service_account(
+    plane: ControlPlane, missed_keys: MissedKeys
+) -> Iterator[str]:
     """Every namespace eventually has a ``default`` ServiceAccount, even after that is deleted."""
     if has_process(plane, SERVICE_ACCOUNT_CONTROLLER):
-        for each in plane.objects(Namespace.kind):
-            name = each.metadata.name
-            if is_deleting(each) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
+        for namespace in plane.objects(Namespace.kind):
+            name = namespace.metadata.name
+            if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in missed_keys:
                 continue
             if plane.object("ServiceAccount", f"{name}/default") is None:
                 yield f"namespace {name} has no default ServiceAccount"

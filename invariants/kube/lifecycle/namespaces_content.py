@@ -26,10 +26,11 @@ from wavetank.model.cluster.observed import ApiEvent
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), only=Only(where=is_terminating_write))
 def pod_has_long_grace_period(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A pod is deleted with a grace period for which its namespace may wait beyond the bound."""
-    meta = seen.obj.metadata
+    meta = event.obj.metadata
+    # The result names the namespace whose violations are not reported, or is False.
     return (meta.deletion_grace_period_seconds or 0) > 5 * LONG_GRACE_SECONDS and (meta.namespace,)
 
 
@@ -46,8 +47,10 @@ def terminating_namespace_contents_are_deleted(plane: ControlPlane) -> Iterator[
         name = namespace.metadata.name
         if not is_deleting(namespace) or "kubernetes" not in namespace.spec.finalizers:
             continue
-        inside = [o for o in all_objects(plane) if o.metadata.namespace == name and o.kind in KINDS]
-        for obj in [each for each in inside if each.kind == Pod.kind] or inside:
+        contents = [
+            o for o in all_objects(plane) if o.metadata.namespace == name and o.kind in KINDS
+        ]
+        for obj in [each for each in contents if each.kind == Pod.kind] or contents:
             if not is_deleting(obj):
                 yield with_subject(
                     name, f"namespace {name} is terminating, but not its {obj.kind} {key_of(obj)}"

@@ -51,10 +51,10 @@ def _record_taint_times(times: TaintTimes, now: int, *nodes: Node) -> TaintTimes
     of=(Node.kind,),
 )
 def first_taint_times(
-    times: TaintTimes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    times: TaintTimes, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TaintTimes:
     """When each node first had each NoExecute taint. A controller may miss a later removal."""
-    return _record_taint_times(times, before.clock, seen.obj)
+    return _record_taint_times(times, before.clock, event.obj)
 
 
 def _tolerated_seconds(plane: ControlPlane, pod: Pod, taint: Taint) -> float:
@@ -70,15 +70,17 @@ def _tolerated_seconds(plane: ControlPlane, pod: Pod, taint: Taint) -> float:
 def _premature_eviction_reason(
     plane: ControlPlane, evictor: str, pod: Pod, times: TaintTimes
 ) -> str:
+    """Return why the pod may not be evicted yet, or "" if it may."""
     name = pod.spec.node_name
+    # The node as stored, and as the evicting controller last saw it.
     nodes = plane.object(Node.kind, name), last_delivered(plane, evictor, Node.kind, name)
     taints = (taint for node in nodes for taint in _no_execute_taints(node))
-    is_orphan = None in nodes  # deleting a Node cancels no timer
-    if not is_orphan and all(
+    is_node_missing = None in nodes  # deleting a Node cancels no timer
+    if not is_node_missing and all(
         _tolerated_seconds(plane, pod, each) == float("inf") for each in taints
     ):
         return f"node {name} has no NoExecute taint that limits its stay"
-    due = min(
+    earliest_eviction = min(
         (
             since + _tolerated_seconds(plane, pod, Taint(key, value, "NoExecute"))
             for (node, key, value), since in times.items()
@@ -86,9 +88,13 @@ def _premature_eviction_reason(
         ),
         default=0,
     )
-    left = due - process_clock(plane, evictor)
+    seconds_left = earliest_eviction - process_clock(plane, evictor)
     is_edited = pod.metadata.generation > 1  # the timer may date from other tolerations
-    return "" if left <= 0 or is_edited else f"it tolerates its node's taints for {left} s more"
+    return (
+        ""
+        if seconds_left <= 0 or is_edited
+        else f"it tolerates its node's taints for {seconds_left} s more"
+    )
 
 
 @transition(
@@ -104,17 +110,19 @@ def taint_eviction_respects_tolerations(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    overtaken: frozenset[str],
+    stale_processes: frozenset[str],
     times: TaintTimes,
 ) -> Iterator[str]:
     """A pod is evicted only for a NoExecute taint of its node, and not before tolerationSeconds.
 
     If the taint is removed in time, the pod stays. The controller may act on stale objects.
     """
-    for seen in observed:
-        if not decided_on_delivered_state(before, seen.by, overtaken):
+    for event in observed:
+        # A controller that got an event in the middle of its sync may have decided on older
+        # objects.
+        if not decided_on_delivered_state(before, event.by, stale_processes):
             continue
-        pods = filter(None, (seen.before, last_delivered(before, seen.by, Pod.kind, seen.key)))
-        reasons = [_premature_eviction_reason(before, seen.by, pod, times) for pod in pods]
+        pods = filter(None, (event.before, last_delivered(before, event.by, Pod.kind, event.key)))
+        reasons = [_premature_eviction_reason(before, event.by, pod, times) for pod in pods]
         if all(reasons):
-            yield f"{seen.by} evicted pod {seen.key}, although {reasons[0]}"
+            yield f"{event.by} evicted pod {event.key}, although {reasons[0]}"

@@ -62,30 +62,33 @@ def node_controllers_change_only_own_taints(
     does reset it, when it adds a taint again from a stale cache (``AddOrUpdateTaintOnNode``).
     """
     for event, old, new in updated_objects(observed):
-        owned = next((keys for by, keys in OWNED_TAINTS.items() if event.by.startswith(by)), None)
-        if owned is None or not isinstance(new, Node):
+        owned_keys = next(
+            (keys for writer, keys in OWNED_TAINTS.items() if event.by.startswith(writer)), None
+        )
+        if owned_keys is None or not isinstance(new, Node):
             continue
         is_real = NODE_LIFECYCLE_CONTROLLER in before.config.real_components
-        owned |= OWNED_TAINTS[CORDON_TAINT_CONTROLLER] if is_real else set()
+        owned_keys |= OWNED_TAINTS[CORDON_TAINT_CONTROLLER] if is_real else set()
         changed = set(old.spec.taints) ^ set(new.spec.taints)
-        for key in sorted({each.key for each in changed} - owned):
+        for key in sorted({each.key for each in changed} - owned_keys):
             yield f"{event.sentence()}: this changes the taint {key}, which is not the controller's"
         taints = [(each.key, each.effect) for each in new.spec.taints]
+        # A taint that was rewritten appears twice in `changed`: in its old and its new form.
         is_replaced = len({(each.key, each.effect) for each in changed}) < len(changed)
         if len(set(taints)) < len(taints) or (is_replaced and not is_real):
             yield f"{event.sentence()}: this adds a taint that the node already has"
-        labels = set(old.metadata.labels.items()) ^ set(new.metadata.labels.items())
-        is_relabelled = any(key not in COPIED_LABELS for key, _ in labels)
+        changed_labels = set(old.metadata.labels.items()) ^ set(new.metadata.labels.items())
+        is_relabelled = any(key not in COPIED_LABELS for key, _ in changed_labels)
         if is_relabelled or old.spec.unschedulable != new.spec.unschedulable:
             yield f"{event.sentence()}: this changes the node's labels or spec.unschedulable"
 
 
 @trigger("kube", sees=(Answered,), by=(CORDON_TAINT_CONTROLLER,))
 def taint_update_was_dropped(
-    before: ControlPlane, seen: Answered, after: ControlPlane
+    before: ControlPlane, answered: Answered, after: ControlPlane
 ) -> TriggerResult:
     """A request for a node fails, other than by a conflict, and a flag has turned retries off."""
-    request, response = seen.request, seen.response
+    request, response = answered.request, answered.response
     if NO_TAINT_RETRY_FLAG not in before.config.flags or response.ok or response.code == 409:
         return False
     if isinstance(request, Update):
@@ -98,6 +101,7 @@ def taint_update_was_dropped(
     source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
     within=rounds_to_converge,
     needs=_has_cordon_taint_controller,
+    # Anomaly H20: after one failed request, the taint stays wrong until the Node next changes.
     anomaly="H20",
     unless=taint_update_was_dropped,
 )

@@ -37,22 +37,22 @@ def podgc_marks_no_finished_pod_as_disrupted(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    overtaken: frozenset[str],
+    stale_processes: frozenset[str],
 ) -> Iterator[str]:
     """The pod garbage collector adds no DisruptionTarget condition to a pod that has finished.
 
     A Job's pod failure policy would take the pod's own failure for a disruption.
     """
-    for seen in observed:
-        is_marked = is_disruption_target(seen.obj) and not is_disruption_target(seen.before)
+    for event in observed:
+        is_marked = is_disruption_target(event.obj) and not is_disruption_target(event.before)
         if (
             is_marked
-            and is_terminal(seen.before)
-            and decided_on_delivered_state(before, seen.by, overtaken)
+            and is_terminal(event.before)
+            and decided_on_delivered_state(before, event.by, stale_processes)
         ):
-            sent = last_delivered(before, seen.by, Pod.kind, seen.key)
-            if sent is not None and is_terminal(sent):
+            cached = last_delivered(before, event.by, Pod.kind, event.key)
+            if cached is not None and is_terminal(cached):
                 yield (
-                    f"{seen.sentence()}: it gets the condition DisruptionTarget, although it had "
-                    f"already {seen.before.status.phase}"
+                    f"{event.sentence()}: it gets the condition DisruptionTarget, although it had "
+                    f"already {event.before.status.phase}"
                 )

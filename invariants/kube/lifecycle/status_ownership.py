@@ -54,12 +54,14 @@ def status_writers_preserve_foreign_fields(
             gates = required_readiness_gates(new.spec, ())
             for name in sorted(gates and gates & _changed_conditions(old, new)):
                 yield f"{event.sentence()}: this changes the readiness gate {name}"
-        for (writer, kind), owned in OWNED_CONDITIONS.items():
+        for (writer, kind), owned_suffixes in OWNED_CONDITIONS.items():
             if kind != event.kind or not event.by.startswith(writer):
                 continue
             if not is_status_write(event):
                 continue
-            for name in sorted(c for c in _changed_conditions(old, new) if not c.endswith(owned)):
+            for name in sorted(
+                c for c in _changed_conditions(old, new) if not c.endswith(owned_suffixes)
+            ):
                 yield f"{event.sentence()}: this changes another writer's condition {name}"
             if isinstance(new, Node):
                 continue

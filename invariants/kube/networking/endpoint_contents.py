@@ -37,13 +37,14 @@ from wavetank.model.cluster.observed import ApiEvent
 
 
 def slice_ports(each: EndpointSlice) -> set[tuple[Any, ...]]:
+    """Return a slice's ports as (name, port, protocol, appProtocol)."""
     return {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in each.ports}
 
 
 def find_slice_content_errors(
     service: Service, each: EndpointSlice, pods: list[Pod], *, exact: bool = True
 ) -> Iterator[str]:
-    """Yield where a slice differs from its Service, or from the pods that it lists.
+    """Yield where the slice ``each`` differs from its Service, or from the pods it lists.
 
     Unless ``exact``, it may have further labels.
     """
@@ -89,17 +90,17 @@ def find_hint_error(service: Service, endpoint: Endpoint) -> Iterator[str]:
 
 @trigger("kube", sees=(ApiEvent,), of=(Service.kind, EndpointSlice.kind))
 def placeholder_lost_its_owner(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Service's only slice is a placeholder that was orphaned, or belongs to its predecessor."""
-    key = seen.key if seen.kind == Service.kind else managing_service_key(seen.obj)
+    key = event.key if event.kind == Service.kind else managing_service_key(event.obj)
     service, slices = after.object(Service.kind, key or ""), after.objects(EndpointSlice.kind)
     if service is None or not has_only_placeholder_slice(service, slices):
         return False
     if (
-        seen.verb == "created"
-        and seen.by.startswith(ENDPOINT_SLICE_CONTROLLER)
-        and not controller_of(seen.obj)
+        event.verb == "created"
+        and event.by.startswith(ENDPOINT_SLICE_CONTROLLER)
+        and not controller_of(event.obj)
     ):
         return False  # it never had one
     foreign = (
@@ -114,15 +115,17 @@ def placeholder_lost_its_owner(
     within=rounds_to_converge,
     needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
     ghosts=(missed_wakeups,),
+    # Anomaly J21: a recreated Service without endpoints keeps the empty placeholder slice of its
+    # predecessor. Only errors about such a slice are exempt.
     anomaly="J21",
     unless=placeholder_lost_its_owner,
 )
 def endpointslice_ports_and_metadata_converge(
-    plane: ControlPlane, asleep: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys
 ) -> Iterator[str]:
     """A Service's slices eventually have its labels, ports and hints, and it owns all of them."""
     has_nodes = is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
-    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
+    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, missed_keys):
         pods = backend_pods(service, plane.objects(Pod.kind))
         for each in plane.objects(EndpointSlice.kind):
             if not is_slice_of_service(each, service):
@@ -133,8 +136,8 @@ def endpointslice_ports_and_metadata_converge(
             for endpoint in each.endpoints if has_nodes else ():
                 if plane.object("Node", endpoint.node_name) is not None:
                     errors += find_hint_error(service, endpoint)
-            is_kept = not (pods or each.endpoints or is_controlled_by(each, service))
-            subject = each.metadata.uid if is_kept else None
+            is_old_placeholder = not (pods or each.endpoints or is_controlled_by(each, service))
+            subject = each.metadata.uid if is_old_placeholder else None
             yield from (
-                with_subject(subject, f"EndpointSlice {key_of(each)}: {why}") for why in errors
+                with_subject(subject, f"EndpointSlice {key_of(each)}: {error}") for error in errors
             )

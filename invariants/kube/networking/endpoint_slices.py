@@ -1,5 +1,12 @@
 """EndpointSlices: a Service's endpoints match the pods that it selects.
 
+Kubernetes has three known exceptions (*anomalies*). Each has its own invariant, whose ``unless``
+records the cause, so that violations with that cause are not reported.
+
+- J7: an endpoint that moves to another slice is in both until the second write.
+- J20: after a slice's service-name or managed-by label changes, its Service gets no more updates.
+- J23: a pod that is not ready succeeds or fails, and stays in the slices.
+
 Sources: Kubernetes documentation (Service; EndpointSlices).
 """
 
@@ -41,6 +48,7 @@ EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
 
 
 def count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
+    """Count the endpoints by pod UID, addresses and conditions."""
     return Counter(
         (
             "" if each.target_ref is None else each.target_ref.uid,
@@ -59,7 +67,7 @@ def count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
     ghosts=(missed_wakeups,),
 )
 def endpointslice_endpoints_converge_to_pods(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 
@@ -67,7 +75,7 @@ def endpointslice_endpoints_converge_to_pods(
     Service of the same name do not count.
     """
     yield from _find_outdated_slices(
-        plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep)
+        plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, missed_keys)
     )
 
 
@@ -81,10 +89,10 @@ def endpointslice_endpoints_converge_to_pods(
     unless=missed_wakeups,
 )
 def endpointslice_is_replaced_after_relabelling(
-    plane: ControlPlane, asleep: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys
 ) -> Iterator[str]:
     """A Service's endpoints still converge after a label change has taken a slice from it."""
-    yield from _find_stalled_service_errors(plane, keys_stalled_by("J20", asleep))
+    yield from _find_stalled_service_errors(plane, keys_stalled_by("J20", missed_keys))
 
 
 @eventually(
@@ -97,11 +105,11 @@ def endpointslice_is_replaced_after_relabelling(
     unless=missed_wakeups,
 )
 def endpointslice_drops_unready_pod_that_ends(
-    plane: ControlPlane, asleep: MissedKeys
+    plane: ControlPlane, missed_keys: MissedKeys
 ) -> Iterator[str]:
     """A pod that was not ready loses its endpoint too when it succeeds or fails."""
     yield from _find_stalled_service_errors(
-        plane, keys_stalled_by("J23", asleep) - keys_stalled_by("J20", asleep)
+        plane, keys_stalled_by("J23", missed_keys) - keys_stalled_by("J20", missed_keys)
     )
 
 
@@ -121,9 +129,10 @@ def _find_outdated_slices(plane: ControlPlane, services: Iterable[Service]) -> I
         owned = [
             s for s in slices if is_controlled_by(s, service) and is_slice_of_service(s, service)
         ]
-        listing = [each for each in owned if each.endpoints] or owned[:1]
+        # Ignore empty slices, unless all are empty.
+        in_use = [each for each in owned if each.endpoints] or owned[:1]
         yield from find_membership_errors(
-            service, listing, _pods_expected_in_slices(plane, service, listing)
+            service, in_use, _pods_expected_in_slices(plane, service, in_use)
         )
 
 
@@ -135,8 +144,12 @@ def _pods_expected_in_slices(
     is_real = ENDPOINT_SLICE_CONTROLLER in plane.config.real_components
     if not is_real or service.spec.publish_not_ready_addresses:
         return pods
-    listed = {endpoint.node_name for each in slices for endpoint in each.endpoints}
-    return [e for e in pods if e.spec.node_name in listed or plane.object("Node", e.spec.node_name)]
+    listed_nodes = {endpoint.node_name for each in slices for endpoint in each.endpoints}
+    return [
+        e
+        for e in pods
+        if e.spec.node_name in listed_nodes or plane.object("Node", e.spec.node_name)
+    ]
 
 
 def find_membership_errors(
@@ -163,20 +176,23 @@ def find_membership_errors(
 
 
 def _describe_endpoints(slices: Iterable[EndpointSlice]) -> str:
-    found = (f"{e.pod}{'' if e.ready else ' (not ready)'}" for s in slices for e in s.endpoints)
-    return ", ".join(sorted(found)) or "none"
+    descriptions = (
+        f"{e.pod}{'' if e.ready else ' (not ready)'}" for s in slices for e in s.endpoints
+    )
+    return ", ".join(sorted(descriptions)) or "none"
 
 
 def _describe_pods(service: Service, pods: Iterable[Pod]) -> str:
-    found = (
+    descriptions = (
         f"{pod.metadata.name}{'' if endpoint_conditions(service, pod)[0] else ' (not ready)'}"
         for pod in backend_pods(service, pods)
     )
-    return ", ".join(sorted(found)) or "none"
+    return ", ".join(sorted(descriptions)) or "none"
 
 
-def _service_key(each: EndpointSlice) -> str:
-    return f"{each.metadata.namespace}/{each.metadata.labels.get(SERVICE_NAME_LABEL, '')}"
+def _service_key(endpoint_slice: EndpointSlice) -> str:
+    meta = endpoint_slice.metadata
+    return f"{meta.namespace}/{meta.labels.get(SERVICE_NAME_LABEL, '')}"
 
 
 def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
@@ -184,13 +200,13 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
 
     A slice that is being deleted counts as different.
     """
-    found: dict[tuple[str, str], object] = {}
+    first_locations: dict[tuple[str, str], object] = {}
     for each in plane.objects(EndpointSlice.kind):
         service = _service_key(each)
         for endpoint in each.endpoints:
-            place = each.ports, endpoint.target_ref, controller_of(each), is_deleting(each)
+            location = each.ports, endpoint.target_ref, controller_of(each), is_deleting(each)
             for address in endpoint.addresses:
-                if found.setdefault((service, address), place) != place:
+                if first_locations.setdefault((service, address), location) != location:
                     yield service
 
 
@@ -209,21 +225,21 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
     ],
 )
 def endpoint_moved_or_write_was_untracked(
-    before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
+    before: ControlPlane, event: ApiEvent | Answered, after: ControlPlane
 ) -> TriggerResult:
     """An address moves to other ports, another pod or another owner, or a write is not tracked.
 
     The controller does not track the writes of others, of its predecessor, or with a lost response.
     """
-    if isinstance(seen, Answered):
+    if isinstance(event, Answered):
         return (
-            seen.response.code >= MIN_SERVER_ERROR_CODE
-            and seen.process == ENDPOINT_SLICE_CONTROLLER
+            event.response.code >= MIN_SERVER_ERROR_CODE
+            and event.process == ENDPOINT_SLICE_CONTROLLER
         )
-    if seen.kind != EndpointSlice.kind or seen.verb == "deleted":
+    if event.kind != EndpointSlice.kind or event.verb == "deleted":
         return False
-    if seen.by != ENDPOINT_SLICE_CONTROLLER or was_fault_injected(after, "crash process"):
-        return [_service_key(each) for each in (seen.before, seen.obj) if each is not None]
+    if event.by != ENDPOINT_SLICE_CONTROLLER or was_fault_injected(after, "crash process"):
+        return [_service_key(each) for each in (event.before, event.obj) if each is not None]
     return after.config.controller_replicas > 1 or _services_with_moving_endpoints(after)
 
 
@@ -245,12 +261,12 @@ def _find_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> tuple[str, .
 
 
 def _describe_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
-    found: dict[tuple[str, str], str] = {}
+    first_slices: dict[tuple[str, str], str] = {}
     for each in slices:
         meta, service = each.metadata, _service_key(each)
         for endpoint in each.endpoints:
             for address in endpoint.addresses:
-                first = found.setdefault((service, address), meta.name)
+                first = first_slices.setdefault((service, address), meta.name)
                 if first != meta.name:
                     yield with_subject(
                         service,

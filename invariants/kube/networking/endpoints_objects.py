@@ -33,6 +33,7 @@ ENDPOINTS_MANAGED_BY_LABEL = {"endpoints.kubernetes.io/managed-by": "endpoint-co
 
 
 def _listed_addresses(endpoints: Any) -> Iterator[tuple[Any, ...]]:
+    """Yield (IP, pod UID, node, hostname, is ready, port) for each address and port."""
     for subset in endpoints.rest.get("subsets") or ():
         ports: list[Any] = [
             (p.get("name", ""), p.get("port"), p.get("protocol", "TCP"), p.get("appProtocol"))
@@ -41,22 +42,23 @@ def _listed_addresses(endpoints: Any) -> Iterator[tuple[Any, ...]]:
         for field in ("addresses", "notReadyAddresses"):
             for each in subset.get(field) or ():
                 uid = (each.get("targetRef") or {}).get("uid")
-                place = each.get("ip"), uid, each.get("nodeName"), each.get("hostname")
-                yield from ((*place, field == "addresses", port) for port in ports or [None])
+                address = each.get("ip"), uid, each.get("nodeName"), each.get("hostname")
+                yield from ((*address, field == "addresses", port) for port in ports or [None])
 
 
 def _expected_addresses(service: Service, pods: Iterable[Pod]) -> Iterator[tuple[Any, ...]]:
+    """Yield what the Service's pods call for, in the form of :func:`_listed_addresses`."""
     for pod in backend_pods(service, pods):
         if is_deleting(pod) and not service.spec.publish_not_ready_addresses:
             continue
-        place = (
+        address = (
             pod.status.pod_ip,
             pod.metadata.uid,
             pod.spec.node_name,
             endpoint_hostname(service, pod),
         )
         ports: Iterable[Any] = resolved_ports(service, pod) if service.spec.ports else [None]
-        yield from ((*place, endpoint_conditions(service, pod)[0], port) for port in ports)
+        yield from ((*address, endpoint_conditions(service, pod)[0], port) for port in ports)
 
 
 def find_endpoints_errors(
@@ -72,6 +74,7 @@ def find_endpoints_errors(
         name: value for name, value in inherited.items() if name not in ENDPOINTS_MANAGED_BY_LABEL
     }
     if (
+        # If exact, the labels must be equal. Otherwise no inherited label may be missing.
         labels != inherited | ENDPOINTS_MANAGED_BY_LABEL
         if exact
         else inherited.items() - labels.items()
@@ -93,20 +96,18 @@ def find_endpoints_errors(
     needs=runs_controllers(ENDPOINTS_CONTROLLER),
     ghosts=(missed_wakeups,),
 )
-def endpoints_object_converges_to_pods(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def endpoints_object_converges_to_pods(
+    plane: ControlPlane, missed_keys: MissedKeys
+) -> Iterator[str]:
     """A Service's Endpoints object eventually lists each of its pods once for each port.
 
     Terminating pods are omitted unless the Service sets publishNotReadyAddresses. The object has
     the Service's labels, and is deleted with the Service.
     """
-    for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
+    for service in managed_services(plane, ENDPOINTS_CONTROLLER, missed_keys):
         endpoints = plane.object("Endpoints", key_of(service))
         yield from find_endpoints_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
-    for each in plane.objects("Endpoints"):
-        is_managed = ENDPOINTS_MANAGED_BY_LABEL.items() <= dict(each.metadata.labels).items()
-        if (
-            is_managed
-            and not is_deleting(each)
-            and plane.object(Service.kind, key_of(each)) is None
-        ):
-            yield f"Endpoints {key_of(each)} has outlived its Service"
+    for obj in plane.objects("Endpoints"):
+        is_managed = ENDPOINTS_MANAGED_BY_LABEL.items() <= dict(obj.metadata.labels).items()
+        if is_managed and not is_deleting(obj) and plane.object(Service.kind, key_of(obj)) is None:
+            yield f"Endpoints {key_of(obj)} has outlived its Service"

@@ -70,17 +70,17 @@ _NO_PATCHES = AllocationTimes()
     of=(RangeAllocation.kind, Service.kind),
 )
 def patch_allocation_times(
-    times: AllocationTimes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    times: AllocationTimes, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> AllocationTimes:
     """The time at which each unfinished patch of a Service first wrote to an allocator."""
-    if not isinstance(seen.request, Patch):
+    if not isinstance(event.request, Patch):
         return times
-    key = seen.request.key
-    if seen.kind == RangeAllocation.kind:
-        return times if key in times else times.set(key, seen.at)
-    others = (each for each in requests_in_flight(before) if each is not seen.request)
+    key = event.request.key
+    if event.kind == RangeAllocation.kind:
+        return times if key in times else times.set(key, event.at)
+    others = (each for each in requests_in_flight(before) if each is not event.request)
     is_last = not any(isinstance(each, Patch) and each.key == key for each in others)
-    return times.discard(key) if seen.kind == Service.kind and is_last else times
+    return times.discard(key) if event.kind == Service.kind and is_last else times
 
 
 @history(
@@ -92,34 +92,34 @@ def patch_allocation_times(
     ghosts=(patch_allocation_times,),
 )
 def service_cluster_ips_and_node_ports_are_unique(
-    holders: AllocationOwners, seen: ApiEvent, patched_since: AllocationTimes = _NO_PATCHES
+    holders: AllocationOwners, event: ApiEvent, patched_since: AllocationTimes = _NO_PATCHES
 ) -> Generator[str, None, AllocationOwners]:
     """No two Services have the same cluster IP or node port.
 
     A Service whose creation or patch took more than three minutes is exempt. So is a value that a
     patch has released: ``Store.Update`` releases it before the write, which can be late or fail.
     """
-    is_patch = isinstance(seen.request, Patch)
-    if is_patch and (seen.kind, seen.verb) == (RangeAllocation.kind, "updated"):
-        released = range_allocation_values(seen.before) - range_allocation_values(seen.obj)
-        return FrozenMap({each: key for each, key in holders.items() if each not in released})
-    if seen.kind != Service.kind:
+    is_patch = isinstance(event.request, Patch)
+    if is_patch and (event.kind, event.verb) == (RangeAllocation.kind, "updated"):
+        released = range_allocation_values(event.before) - range_allocation_values(event.obj)
+        return FrozenMap({value: key for value, key in holders.items() if value not in released})
+    if event.kind != Service.kind:
         return holders
-    old = set() if seen.before is None else set(allocated_ips_and_ports(seen.before))
-    new = set() if seen.verb == "deleted" else set(allocated_ips_and_ports(seen.obj))
-    for each in sorted(old - new):
-        if holders.get(each) == seen.key:
-            holders = holders.discard(each)
-    began = patched_since.get(seen.key, seen.at) if is_patch else seen.at
-    if seen.verb == "created":
-        began = seen.obj.metadata.creation_timestamp
-    if seen.at - began > MAX_CREATE_SECONDS:
+    old = set() if event.before is None else set(allocated_ips_and_ports(event.before))
+    new = set() if event.verb == "deleted" else set(allocated_ips_and_ports(event.obj))
+    for value in sorted(old - new):
+        if holders.get(value) == event.key:
+            holders = holders.discard(value)
+    started_at = patched_since.get(event.key, event.at) if is_patch else event.at
+    if event.verb == "created":
+        started_at = event.obj.metadata.creation_timestamp
+    if event.at - started_at > MAX_CREATE_SECONDS:
         return holders
-    for each in sorted(new - old):
-        holder = holders.get(each, seen.key)
-        if holder != seen.key:
-            yield f"{seen.sentence()} with {each}, which is already allocated to Service {holder}"
-        holders = holders.set(each, seen.key)
+    for value in sorted(new - old):
+        holder = holders.get(value, event.key)
+        if holder != event.key:
+            yield f"{event.sentence()} with {value}, which is already allocated to Service {holder}"
+        holders = holders.set(value, event.key)
     return holders
 
 
@@ -141,6 +141,7 @@ REPAIR_CONTROLLER = ProcessName("address-repair")
 @eventually(
     "kube",
     source="ipallocator/controller/repair.go, numRepairsBeforeLeakCleanup",
+    # Enough rounds for several runs of the repair loop, which frees a leak only after repeats.
     within=90,
 )
 def service_cluster_ips_do_not_leak(plane: ControlPlane) -> Iterator[str]:
@@ -150,16 +151,20 @@ def service_cluster_ips_do_not_leak(plane: ControlPlane) -> Iterator[str]:
     if not has_process(plane, REPAIR_CONTROLLER):
         return
     addresses = [service.spec.cluster_ip for service in plane.objects(Service.kind)]
-    wanted = {address for address in addresses if "." in address}
-    for each in plane.objects("RangeAllocation"):
-        if each.metadata.name == IP_RANGE_NAMES["IPv4"] and len(each.given) != len(wanted):
+    used_ipv4 = {address for address in addresses if "." in address}
+    for allocation in plane.objects("RangeAllocation"):
+        if allocation.metadata.name == IP_RANGE_NAMES["IPv4"] and len(allocation.given) != len(
+            used_ipv4
+        ):
             yield (
-                f"the allocator has {format_count(len(each.given), 'cluster IP')} allocated, but "
-                f"Services use {len(wanted)}"
+                f"the allocator has "
+                f"{format_count(len(allocation.given), 'cluster IP')} allocated, but "
+                f"Services use {len(used_ipv4)}"
             )
 
 
 def range_allocation_values(allocation: Any) -> frozenset[str]:
+    """Return the IPs or node ports that a RangeAllocation has handed out, as text."""
     name = allocation.metadata.name
     are_ports = name == NODE_PORT_RANGE_NAME
     network = ip_network(SERVICE_CIDRS["IPv6" if name == IP_RANGE_NAMES["IPv6"] else "IPv4"])

@@ -39,16 +39,18 @@ def database_operator_pvcs_converge(plane: ControlPlane) -> Iterator[str]:
     """
     if not has_process(plane, DATABASE_OPERATOR):
         return
-    wanted = {
-        (database.metadata.uid, f"{database.metadata.name}-{nth}"): database.spec["gigabytes"] * GIB
+    # Bytes, by (Database UID, claim name). What is left after the loop has no claim.
+    expected_sizes = {
+        (database.metadata.uid, f"{database.metadata.name}-{ordinal}"): database.spec["gigabytes"]
+        * GIB
         for database in plane.stored_objects(DATABASE_KIND)
-        for nth in range(database.spec["members"])
+        for ordinal in range(database.spec["members"])
     }
     for claim in plane.objects(PersistentVolumeClaim.kind):
         owner = controller_of(claim)
         if owner is None or owner.kind != DATABASE_KIND.partition(".")[0]:
             continue
-        size = wanted.pop((owner.uid, claim.metadata.name), None)
+        size = expected_sizes.pop((owner.uid, claim.metadata.name), None)
         requested = claim.spec.resources.requests["storage"]
         if size is None:
             yield (
@@ -60,7 +62,7 @@ def database_operator_pvcs_converge(plane: ControlPlane) -> Iterator[str]:
                 f"PersistentVolumeClaim {key_of(claim)} requests {requested // GIB} GiB, but "
                 f"Database {owner.name} specifies {size // GIB} GiB"
             )
-    for _, name in wanted:
+    for _, name in expected_sizes:
         yield f"Database member {name} has no PersistentVolumeClaim"
 
 

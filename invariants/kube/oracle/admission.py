@@ -30,8 +30,8 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
 
     A terminating namespace admits no pod, and Pod Security none that violates the enforced level.
     """
-    scope = plane.object("Namespace", namespace)
-    if scope is not None and scope.metadata.deletion_timestamp is not None:
+    namespace_obj = plane.object("Namespace", namespace)
+    if namespace_obj is not None and namespace_obj.metadata.deletion_timestamp is not None:
         return False
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     if name := spec.rest.get("runtimeClassName"):
@@ -41,18 +41,18 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         spec = evolve(spec, overhead=runtime.overhead.pod_fixed) if runtime.overhead else spec
     elif spec.overhead:
         return False
-    limited = apply_limit_ranges(plane, spec, namespace)
+    defaulted_spec = apply_limit_ranges(plane, spec, namespace)
     return (
         _has_priority_class(plane, spec)
         and not lacks_image_reference(spec)
         and not _is_rejected_by_kubelet(plane, spec, namespace)
         and not (spec.node_name and spec.rest.get("schedulingGates"))  # valid only in a template
-        and limited is not None
+        and defaulted_spec is not None
         and not _exceeds_pod_limits(spec)
         and not _may_be_denied_by_policy(plane)
         and not violates_pod_security(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
-        and all(_fits_quota(quota, limited) for quota in quotas)
+        and all(_fits_quota(quota, defaulted_spec) for quota in quotas)
     )
 
 
@@ -110,12 +110,18 @@ def _exceeds_pod_limits(spec: PodSpec) -> bool:
 def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
     """Return whether the pod's PriorityClass exists, and agrees with what the pod states."""
     name = spec.rest.get("priorityClassName") or ""
-    found = plane.object("PriorityClass", name) if name else None
-    if name and found is None and name not in ("system-cluster-critical", "system-node-critical"):
+    priority_class = plane.object("PriorityClass", name) if name else None
+    if (
+        name
+        and priority_class is None
+        and name not in ("system-cluster-critical", "system-node-critical")
+    ):
         return False
-    policy = (found and found.rest.get("preemptionPolicy")) or "PreemptLowerPriority"
+    policy = (
+        priority_class and priority_class.rest.get("preemptionPolicy")
+    ) or "PreemptLowerPriority"
     if (spec.priority or "priority" in spec.rest) and spec.priority != (
-        found.value if found else 0
+        priority_class.value if priority_class else 0
     ):
         return False
     return bool(spec.rest.get("preemptionPolicy", policy) == policy)
@@ -140,22 +146,28 @@ def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:
     )
     for name, hard in (quota.status.rest.get("hard") or {}).items():
         resource = name.removeprefix("requests.").removeprefix("limits.")
+        # A missing request defaults to the limit.
         amounts = [
             c.limits if name.startswith("limits.") else c.limits.update(c.requests)
             for c in containers
         ]
+        # A quota on CPU or memory requires every container to specify it.
         if resource in ("cpu", "memory") and not all(resource in each for each in amounts):
             return False
         needed = (
             1 if name in OBJECT_COUNT_QUOTAS else sum(each.get(resource, 0) for each in amounts)
         )
         if spec.resources is not None:
-            whole = spec.resources.limits
-            whole = whole if name.startswith("limits.") else whole.update(spec.resources.requests)
-            needed = max(needed, whole.get(resource, 0))
+            pod_level = spec.resources.limits
+            pod_level = (
+                pod_level
+                if name.startswith("limits.")
+                else pod_level.update(spec.resources.requests)
+            )
+            needed = max(needed, pod_level.get(resource, 0))
         needed += spec.overhead.get(resource, 0)
         scale = 1000 if resource == "cpu" else 1
-        left = parse_quantity(str(hard), scale) - parse_quantity(str(used.get(name, 0)), scale)
-        if needed > max(left, 0):
+        remaining = parse_quantity(str(hard), scale) - parse_quantity(str(used.get(name, 0)), scale)
+        if needed > max(remaining, 0):
             return False
     return True

@@ -1,5 +1,8 @@
 """The reasons for which validating admission plugins forbid a write.
 
+Objects are JSON. ``old`` is the stored object, or None for a creation. ``listed(kind)`` returns the
+existing objects of a kind by name.
+
 Sources: Admission Control in Kubernetes, Limit Ranges, and Resource Quotas.
 """
 
@@ -26,12 +29,12 @@ from wavetank.model.cluster.cluster import ControlPlane
 
 def class_admission_denials(obj: Any, old: Any, listed: Lister) -> Iterator[str]:
     """Yield the conflicts with a PriorityClass, RuntimeClass or StorageClass."""
-    spec, size = obj.get("spec"), "spec.resources.requests.storage"
+    spec, size_path = obj.get("spec"), "spec.resources.requests.storage"
     if obj["kind"] == "Pod" and not old:
-        chosen = find_priority_class(spec, listed)
-        if value_at_path(chosen, "value", "") != spec.get("priority") or spec[
+        priority_class = find_priority_class(spec, listed)
+        if value_at_path(priority_class, "value", "") != spec.get("priority") or spec[
             "preemptionPolicy"
-        ] != value_at_path(chosen, "preemptionPolicy", "PreemptLowerPriority"):
+        ] != value_at_path(priority_class, "preemptionPolicy", "PreemptLowerPriority"):
             yield "the priority is not that of an existing PriorityClass"
         runtime = listed("RuntimeClass").get(spec.get("runtimeClassName"))
         if (
@@ -44,8 +47,8 @@ def class_admission_denials(obj: Any, old: Any, listed: Lister) -> Iterator[str]
     elif obj.get("globalDefault") and not value_at_path(old, "globalDefault"):
         if find_priority_class({}, listed).get("globalDefault"):
             yield "another PriorityClass is the default"
-    elif old and parse_milli_quantity(value_at_path(obj, size, 0)) > parse_milli_quantity(
-        value_at_path(old, size, 0)
+    elif old and parse_milli_quantity(value_at_path(obj, size_path, 0)) > parse_milli_quantity(
+        value_at_path(old, size_path, 0)
     ):
         storage_class = listed("StorageClass").get(value_at_path(old, "spec.storageClassName"))
         if not value_at_path(storage_class, "allowVolumeExpansion"):
@@ -53,6 +56,7 @@ def class_admission_denials(obj: Any, old: Any, listed: Lister) -> Iterator[str]
 
 
 def _resources_under_limit_type(obj: Any, type: str) -> list[Any]:
+    """Return each set of requests and limits that a LimitRange item of this type bounds."""
     spec = obj.get("spec")
     if (obj["kind"], type) == ("Pod", "Container"):
         return [each["resources"] for each in containers_in(spec)]
@@ -63,10 +67,10 @@ def _resources_under_limit_type(obj: Any, type: str) -> list[Any]:
     pod = decode(PodSpec, spec | {"overhead": {}})
     return [
         {
-            side: {
-                k: f"{v}m" if k == "cpu" else v for k, v in pod_resource_totals(pod, side).items()
+            field: {
+                k: f"{v}m" if k == "cpu" else v for k, v in pod_resource_totals(pod, field).items()
             }
-            for side in ("requests", "limits")
+            for field in ("requests", "limits")
         }
     ]
 
@@ -76,18 +80,22 @@ def limit_range_denials(obj: Any, listed: Lister) -> Iterator[str]:
     for item in (
         e for each in listed("LimitRange").values() for e in values_at_path(each, "spec.limits")
     ):
-        for part in _resources_under_limit_type(obj, item["type"]):
+        for resources in _resources_under_limit_type(obj, item["type"]):
             for key in ("min", "max", "maxLimitRequestRatio"):
-                for name, text in item.get(key, {}).items():
+                for name, bound in item.get(key, {}).items():
                     request, limit = (
-                        parse_milli_quantity(value_at_path(part, e, {}).get(name, 0))
+                        parse_milli_quantity(value_at_path(resources, e, {}).get(name, 0))
                         for e in ("requests", "limits")
                     )
-                    most = parse_milli_quantity(text) * (1 if key == "max" else request / 1000)
+                    # For a ratio, the highest limit is the ratio times the request. Both are in
+                    # thousandths.
+                    max_limit = parse_milli_quantity(bound) * (
+                        1 if key == "max" else request / 1000
+                    )
                     if (
-                        request < parse_milli_quantity(text)
+                        request < parse_milli_quantity(bound)
                         if key == "min"
-                        else not 0 < limit <= most
+                        else not 0 < limit <= max_limit
                     ):
                         yield f"{name} violates the {key} of a LimitRange"
 
@@ -99,6 +107,7 @@ def pod_security_denials(pod: Any, old: Any, namespace: Any, release: str) -> li
         return [*containers_in(each["spec"]), *value_at_path(each, "spec.ephemeralContainers", ())]
 
     labels = value_at_path(namespace, "metadata.labels", {})
+    # An update that changes no image is not checked.
     if ENFORCE_LABEL not in labels or (
         old and len({str([c["image"] for c in all_containers(e)]) for e in (pod, old)}) == 1
     ):
@@ -115,11 +124,13 @@ def quota_denials(obj: Any, old: Any, plane: ControlPlane) -> Iterator[str]:
     quotas = plane.objects("ResourceQuota")
     if not quotas or obj["kind"] not in ("Pod", "Service", "PersistentVolumeClaim", "ConfigMap"):
         return
-    was, now = (each and decode(KINDS[obj["kind"]].cls, each) for each in (old, obj))
+    old_obj, new_obj = (each and decode(KINDS[obj["kind"]].cls, each) for each in (old, obj))
     for quota in quotas:
         hard, used = quota_amounts(quota, "hard"), quota_amounts(quota, "used")
-        for name, more in (increase := usage_increase(quota, was, now)).items():
-            if used.get(name, hard[name]) + more > hard[name]:
+        for name, amount in (increase := usage_increase(quota, old_obj, new_obj)).items():
+            if used.get(name, hard[name]) + amount > hard[name]:
                 yield f"it exceeds the quota for {name}"
         if increase or not old:
-            yield from (f"a quota requires {each}" for each in unspecified_resources(quota, now))
+            yield from (
+                f"a quota requires {each}" for each in unspecified_resources(quota, new_obj)
+            )

@@ -12,19 +12,22 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import parse_milli_quantity
 
-_LABEL, _WORD = "[a-z0-9]([-a-z0-9]*[a-z0-9])?", r"[^\W_]([-\w.]{0,61}[^\W_])?"
-_DNS_SUBDOMAIN_PATTERN = rf"{_LABEL}(\.{_LABEL})*"
+_DNS_LABEL_PATTERN, _LABEL_NAME_PATTERN = (
+    "[a-z0-9]([-a-z0-9]*[a-z0-9])?",
+    r"[^\W_]([-\w.]{0,61}[^\W_])?",
+)
+_DNS_SUBDOMAIN_PATTERN = rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*"
 _IP_ADDRESS_PATTERN = r"(0|[1-9]\d{0,2})(\.(0|[1-9]\d{0,2})){3}|[0-9a-f]*:[0-9a-f:]+"
 FORMAT_PATTERNS = {
-    "label": rf"(?!.{{64}}){_LABEL}",
+    "label": rf"(?!.{{64}}){_DNS_LABEL_PATTERN}",
     "subdomain": rf"(?!.{{254}}){_DNS_SUBDOMAIN_PATTERN}",
     "host": rf"(?![\d.]+$)(\*\.)?{_DNS_SUBDOMAIN_PATTERN}",
     "search": r"\.|[-\w]+(\.[-\w]+)*\.?",
     "driver": rf"(?i)(?!.{{64}}){_DNS_SUBDOMAIN_PATTERN}",
-    "key": f"({_DNS_SUBDOMAIN_PATTERN}/)?{_WORD}",
-    "value": f"({_WORD})?",
+    "key": f"({_DNS_SUBDOMAIN_PATTERN}/)?{_LABEL_NAME_PATTERN}",
+    "value": f"({_LABEL_NAME_PATTERN})?",
     "file": r"(?!\.\.)[-\w.]{1,253}",
-    "portname": rf"(?!.{{16}}|.*--|[-\d]*$){_LABEL}",
+    "portname": rf"(?!.{{16}}|.*--|[-\d]*$){_DNS_LABEL_PATTERN}",
     "variable": "[ -<>-~]+",
     "segment": "[^/%]+",
     "relative": r"(?!/|(.*/)?\.\.(/|$)).*",
@@ -34,6 +37,8 @@ FORMAT_PATTERNS = {
     "routable": rf"(?!127\.|169\.254\.|0\.0\.0\.0)({_IP_ADDRESS_PATTERN})",
     "cidr": rf" *({_IP_ADDRESS_PATTERN})/\d+ *",
 }
+"""The regular expression of each string format in the table below."""
+
 
 _VALUE_CONSTRAINT_TABLE = r"""
 label (Container|Volume|ServicePort|EndpointPort|PodResourceClaim|Device(Sub)?Request|Device).name
@@ -108,7 +113,12 @@ File|None|ReadWriteOnceWithFSType \w+.fsGroupPolicy
 Persistent|Ephemeral \w+.volumeLifecycleModes
 Audit|Deny|Warn \w+.validationActions
 """
-"""A format, range or choice, and patterns for each ``Struct.field`` whose values are in it."""
+"""The values that fields allow, one constraint per line.
+
+The first word is a format in ``FORMAT_PATTERNS``, a range (``1..100``) or a choice (``A|B``). The
+other words are regular expressions for the ``Struct.field`` names that it applies to, in which a
+dot is literal.
+"""
 
 _FIELD_CONFLICT_TABLE = """
 Pod: spec.nodeName spec.schedulingGates
@@ -226,9 +236,11 @@ JSONSchemaProps: !type !x-kubernetes-preserve-unknown-fields !x-kubernetes-int-o
 CustomResourceDefinitionVersion: deprecationWarning !deprecated
 CustomResourceDefinitionSpec: preserveUnknownFields; !versions.storage
 """
-"""Structs, and sets of conditions that never all hold in one of them.
+"""The combinations of fields that are invalid.
 
-See :func:`condition_holds`.
+A line has struct names, a colon, and sets of conditions separated by semicolons. A struct is
+invalid if all conditions of one set hold. An indented line continues the previous one. See
+:func:`condition_holds` for the conditions.
 """
 
 _CONDITION_PATTERN = re.compile(r"(!?)([-\w.]+)([=>]?)(.*)")
@@ -236,14 +248,15 @@ _CONDITION_PATTERN = re.compile(r"(!?)([-\w.]+)([=>]?)(.*)")
 
 @cache
 def _constrained_field_pattern() -> re.Pattern[str]:
+    """Return one pattern for all constrained fields. Its group ``_N`` is line N of the table."""
     lines = enumerate(map(str.split, _VALUE_CONSTRAINT_TABLE.splitlines()))
-    groups = (f"(?P<_{number}>{'|'.join(words[1:])})" for number, words in lines if words)
+    groups = (f"(?P<_{number}>{'|'.join(columns[1:])})" for number, columns in lines if columns)
     return re.compile("|".join(groups).replace(".", r"\."))
 
 
 @cache
 def value_constraint_of(name: str) -> str:
-    """Return the format, range or choice of a ``Struct.field``, or "" if none is restated."""
+    """Return the format, range or choice of a ``Struct.field``, or "" if the table has none."""
     match = _constrained_field_pattern().fullmatch(name)
     return (
         _VALUE_CONSTRAINT_TABLE.splitlines()[int(str(match.lastgroup)[1:])].split()[0]
@@ -253,7 +266,10 @@ def value_constraint_of(name: str) -> str:
 
 
 def satisfies_constraint(domain: str, value: Any) -> bool:
-    """Return whether a value is in a format, range or choice. A range also admits port names."""
+    """Return whether a value is in the format, range or choice ``domain``.
+
+    A range also admits port names.
+    """
     low, dots, high = domain.partition("..")
     if dots and isinstance(value, int):
         return int(low) <= value <= int(high or value)
@@ -263,24 +279,26 @@ def satisfies_constraint(domain: str, value: Any) -> bool:
 @cache
 def field_conflicts() -> Mapping[str, list[list[str]]]:
     """Return the forbidden sets of conditions, by struct."""
-    found: dict[str, list[list[str]]] = {}
+    conflicts: dict[str, list[list[str]]] = {}
     for line in _FIELD_CONFLICT_TABLE.replace("\n ", " ").strip().splitlines():
-        names, _, sets = line.partition(":")
+        names, _, condition_sets = line.partition(":")
         for name in names.split():
-            found.setdefault(name, []).extend(each.split() for each in sets.split(";"))
-    return found
+            conflicts.setdefault(name, []).extend(
+                each.split() for each in condition_sets.split(";")
+            )
+    return conflicts
 
 
 def values_at_path(part: Any, path: str) -> list[Any]:
     """Return the values at a dotted path, through all items of the lists on it."""
-    found = [part]
+    values = [part]
     for key in path.split("."):
-        found = [each[key] for each in found if each.get(key) is not None]
-        if not found:
+        values = [each[key] for each in values if each.get(key) is not None]
+        if not values:
             break
-        if isinstance(found[0], list):
-            found = [item for each in found for item in each]
-    return found
+        if isinstance(values[0], list):
+            values = [item for each in values for item in each]
+    return values
 
 
 @cache
@@ -319,6 +337,6 @@ def describe_conditions(conditions: list[str]) -> str:
     """Return conditions in words, such as ``type is Localhost and localhostProfile is not set``."""
     phrases = []
     for negation, path, operator, operand in map(parse_condition, conditions):
-        what = {"": "set", "=": operand.replace("|", " or "), ">": f"above {operand}"}[operator]
-        phrases.append(f"{path} {'is not' if negation else 'is'} {what}")
+        state = {"": "set", "=": operand.replace("|", " or "), ">": f"above {operand}"}[operator]
+        phrases.append(f"{path} {'is not' if negation else 'is'} {state}")
     return " and ".join(phrases)

@@ -42,11 +42,11 @@ def custom_resource_schema(obj: Any, listed: Lister) -> Any:
         for version in spec["versions"] if spec["names"]["kind"] == obj["kind"] else ():
             if f"{spec['group']}/{version['name']}" == obj["apiVersion"]:
                 root = version["schema"]["openAPIV3Schema"]
-                implied = {
+                standard_fields = {
                     key: {_PRESERVE_UNKNOWN_KEY: True} for key in ("apiVersion", "kind", "metadata")
                 }
                 return root | {
-                    "properties": root.get("properties", {}) | implied,
+                    "properties": root.get("properties", {}) | standard_fields,
                     STATUS_SUBRESOURCE_KEY: "status" in version.get("subresources", ()),
                 }
     return None
@@ -70,10 +70,10 @@ def prune_and_default(value: Any, schema: Any) -> Any:
         if "default" in v
     }
     for key, item in value.items():
-        inner = _property_schema(schema, key)
-        if inner and (item is not None or inner.get("nullable")):
-            result[key] = prune_and_default(item, inner)
-        elif not inner and schema.get(_PRESERVE_UNKNOWN_KEY):
+        item_schema = _property_schema(schema, key)
+        if item_schema and (item is not None or item_schema.get("nullable")):
+            result[key] = prune_and_default(item, item_schema)
+        elif not item_schema and schema.get(_PRESERVE_UNKNOWN_KEY):
             result[key] = item
     return result
 
@@ -95,11 +95,12 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         yield f"{path[1:]} has the wrong type"
         return
 
-    def fits(other: Any) -> bool:
+    def is_valid_for(other: Any) -> bool:
         return not any(schema_errors(value, other))
 
-    keys = schema.get("x-kubernetes-list-map-keys")
-    holds: dict[str, Callable[[Any], object]] = {
+    list_keys = schema.get("x-kubernetes-list-map-keys")
+    # For each keyword, whether the value satisfies it, given the keyword's argument.
+    checks: dict[str, Callable[[Any], object]] = {
         "enum": lambda values: value in values,
         "minimum": lambda bound: (
             value > bound if schema.get("exclusiveMinimum") else value >= bound
@@ -115,10 +116,10 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
             ("minLength", "minItems", "minProperties"), lambda bound: len(value) >= bound
         ),
         "maxProperties": lambda bound: len(value) <= bound,
-        "allOf": lambda others: all(map(fits, others)),
-        "anyOf": lambda others: any(map(fits, others)),
-        "oneOf": lambda others: sum(map(fits, others)) == 1,
-        "not": lambda other: not fits(other),
+        "allOf": lambda others: all(map(is_valid_for, others)),
+        "anyOf": lambda others: any(map(is_valid_for, others)),
+        "oneOf": lambda others: sum(map(is_valid_for, others)) == 1,
+        "not": lambda other: not is_valid_for(other),
         _EMBEDDED_RESOURCE_KEY: lambda _: value.get("apiVersion") and value.get("kind"),
         "maxLength": lambda bound: len(value) <= bound,
         "maxItems": lambda bound: len(value) <= bound,
@@ -126,19 +127,25 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         "required": lambda names: value.keys() >= set(names),
         "x-kubernetes-list-type": lambda name: (
             name == "atomic"
-            or len(value) == len({str([*map(e.get, keys)] if keys else e) for e in value})
+            or len(value) == len({str([*map(e.get, list_keys)] if list_keys else e) for e in value})
         ),
     }
     yield from (
-        f"{path[1:]} violates {k}" for k in holds if k in schema and not holds[k](schema[k])
+        f"{path[1:]} violates {k}" for k in checks if k in schema and not checks[k](schema[k])
     )
     for index, item in enumerate(value) if isinstance(value, list) else ():
-        items = old if keys and isinstance(old, list) else ()
-        was = next(
-            (e for e in items if all(value_at_path(e, k) == value_at_path(item, k) for k in keys)),
+        items = old if list_keys and isinstance(old, list) else ()
+        old_item = next(
+            (
+                e
+                for e in items
+                if all(value_at_path(e, k) == value_at_path(item, k) for k in list_keys)
+            ),
             None,
         )
-        yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]", was)
+        yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]", old_item)
     for key, item in value.items() if isinstance(value, dict) else ():
-        was = old.get(key) if isinstance(old, dict) else None
-        yield from schema_errors(item, _property_schema(schema, key) or {}, f"{path}.{key}", was)
+        old_item = old.get(key) if isinstance(old, dict) else None
+        yield from schema_errors(
+            item, _property_schema(schema, key) or {}, f"{path}.{key}", old_item
+        )

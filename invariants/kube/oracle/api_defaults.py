@@ -1,4 +1,7 @@
-"""The fields that defaulting, the registry and mutating admission plugins add to an object.
+"""The fields that defaulting, the registry and mutating admission add to an object.
+
+Objects are JSON. ``old`` is the stored object, or None for a creation. ``listed(kind)`` returns the
+existing objects of a kind by name.
 
 Sources: the Kubernetes API reference, and Admission Control in Kubernetes. Defaults that the model
 lacks are left out: those of vendor volumes, pod-level requests, data sources and stored-only kinds.
@@ -152,11 +155,12 @@ def _image_tag(image: str) -> str:
     return name.partition(":")[2] or ("" if digest else "latest")
 
 
-def _set_missing_fields(part: Any, **defaults: Any) -> None:
+def _set_missing_fields(struct: Any, **defaults: Any) -> None:
+    """Set each unset field to its default. A callable default is given the struct."""
     for key, default in defaults.items():
-        if part.get(key) is None or (part[key] == 0 and key in _ZERO_MEANS_UNSET_FIELDS):
-            value = default(part) if callable(default) else default
-            part.update({} if value is None else {key: deep_copy_json(value)})
+        if struct.get(key) is None or (struct[key] == 0 and key in _ZERO_MEANS_UNSET_FIELDS):
+            value = default(struct) if callable(default) else default
+            struct.update({} if value is None else {key: deep_copy_json(value)})
 
 
 def apply_defaults(obj: Any, old: Any, listed: Lister) -> Any:
@@ -166,10 +170,10 @@ def apply_defaults(obj: Any, old: Any, listed: Lister) -> Any:
         return obj
     if obj["kind"] in _DEFAULTERS_BY_KIND:
         _DEFAULTERS_BY_KIND[obj["kind"]](obj, old, listed)
-    for name, _, part in walk_structs(obj):
-        for key in part.keys() - struct_fields(name).keys():
-            del part[key]
-        _set_missing_fields(part, **_DEFAULTS_BY_STRUCT.get(name.rpartition("/")[2], {}))
+    for name, _, struct in walk_structs(obj):
+        for key in struct.keys() - struct_fields(name).keys():
+            del struct[key]
+        _set_missing_fields(struct, **_DEFAULTS_BY_STRUCT.get(name.rpartition("/")[2], {}))
     return obj
 
 
@@ -202,8 +206,8 @@ def compute_qos_class(spec: Any) -> str:
     """Return the QoS class of a pod spec."""
     amounts = [
         [
-            parse_milli_quantity(value_at_path(each, f"resources.{side}.{name}", 0))
-            for side in ("requests", "limits")
+            parse_milli_quantity(value_at_path(each, f"resources.{field}.{name}", 0))
+            for field in ("requests", "limits")
         ]
         for each in ([spec] if "resources" in spec else containers_in(spec))
         for name in ("cpu", "memory")
@@ -216,12 +220,12 @@ def compute_qos_class(spec: Any) -> str:
 def add_default_tolerations(spec: Any) -> None:
     """Add what DefaultTolerationSeconds adds to a pod that is created or updated."""
     for key in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
-        wanted, tolerations = (
+        toleration, tolerations = (
             {"key": key, "effect": "NoExecute"},
             spec.setdefault("tolerations", []),
         )
-        if not any(all(e.get(k, v) == v for k, v in wanted.items()) for e in tolerations):
-            tolerations.append(wanted | {"operator": "Exists", "tolerationSeconds": 300})
+        if not any(all(e.get(k, v) == v for k, v in toleration.items()) for e in tolerations):
+            tolerations.append(toleration | {"operator": "Exists", "tolerationSeconds": 300})
 
 
 def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
@@ -244,16 +248,16 @@ def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
     add_default_tolerations(spec)
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         spec["terminationGracePeriodSeconds"] = 1
-    chosen, runtime = (
+    priority_class, runtime = (
         find_priority_class(spec, listed),
         listed("RuntimeClass").get(value_at_path(spec, "runtimeClassName")),
     )
     _set_missing_fields(
         spec,
         enableServiceLinks=True,
-        priority=value_at_path(chosen, "value"),
-        priorityClassName=value_at_path(chosen, "metadata.name"),
-        preemptionPolicy=value_at_path(chosen, "preemptionPolicy", "PreemptLowerPriority"),
+        priority=value_at_path(priority_class, "value"),
+        priorityClassName=value_at_path(priority_class, "metadata.name"),
+        preemptionPolicy=value_at_path(priority_class, "preemptionPolicy", "PreemptLowerPriority"),
         overhead=value_at_path(runtime, "overhead.podFixed"),
         nodeSelector={},
     )
@@ -262,6 +266,7 @@ def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
     )
     spec["tolerations"] += value_at_path(runtime, "scheduling.tolerations", [])
     labels = value_at_path(pod, "metadata.labels", {})
+    # The API server merges matchLabelKeys and mismatchLabelKeys into the term's selector.
     for _, _, term in walk_structs(pod) if labels else ():
         for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
             for key in (
@@ -271,9 +276,9 @@ def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
                 term["labelSelector"].setdefault("matchExpressions", []).append(added)
     pod["status"] = {"phase": "Pending", "qosClass": compute_qos_class(spec)}
     if spec.get("schedulingGates"):
-        gated = {"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}
+        condition = {"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}
         pod["status"]["conditions"] = [
-            gated | dict.fromkeys(("message", "lastTransitionTime"), SERVER_ALLOCATED)
+            condition | dict.fromkeys(("message", "lastTransitionTime"), SERVER_ALLOCATED)
         ]
 
 
@@ -308,48 +313,52 @@ def _default_labels_from_template(obj: Any, old: Any, listed: Lister) -> None:
 
 def _set_service_defaults(service: Any, old: Any, listed: Lister) -> None:
     """Set the fields that the type needs, and clear the unchanged ones that it no longer needs."""
-    spec, was = service["spec"], value_at_path(old, "spec", {})
+    spec, old_spec = service["spec"], value_at_path(old, "spec", {})
 
-    def settle(is_needed: object, **defaults: Any) -> None:
+    def set_or_clear(is_needed: object, **defaults: Any) -> None:
         _set_missing_fields(spec, **defaults if is_needed else {})
         for key in () if is_needed else defaults:
-            if spec.get(key) == was.get(key):
+            if spec.get(key) == old_spec.get(key):
                 spec.pop(key, None)
 
     _set_missing_fields(spec, type="ClusterIP", sessionAffinity="None")
-    is_balanced, is_headless = spec["type"] == "LoadBalancer", spec.get("clusterIP") == "None"
-    has_node_ports = is_balanced or spec["type"] == "NodePort"
+    is_load_balancer, is_headless = spec["type"] == "LoadBalancer", spec.get("clusterIP") == "None"
+    has_node_ports = is_load_balancer or spec["type"] == "NodePort"
     policy = "RequireDualStack" if is_headless and "selector" not in spec else "SingleStack"
-    address = {
+    address_defaults = {
         "clusterIP": SERVER_ALLOCATED,
         "clusterIPs": [],
         "ipFamilies": [],
         "ipFamilyPolicy": policy,
     }
-    kept = {key: was.get(key, default) for key, default in address.items()}
-    settle(spec["type"] != "ExternalName", internalTrafficPolicy="Cluster", **kept)
+    kept = {key: old_spec.get(key, default) for key, default in address_defaults.items()}
+    set_or_clear(spec["type"] != "ExternalName", internalTrafficPolicy="Cluster", **kept)
     if spec["type"] != "ExternalName":
         count = 1 if spec["ipFamilyPolicy"] == "SingleStack" else 2
         spec["ipFamilies"] = [*dict.fromkeys((*spec["ipFamilies"], "IPv4", "IPv6"))][:count]
         addresses = [spec["clusterIP"], *spec["clusterIPs"][1:], SERVER_ALLOCATED]
         spec["clusterIPs"] = addresses[: 1 if is_headless else count]
-    settle(has_node_ports or spec.get("externalIPs"), externalTrafficPolicy="Cluster")
-    settle(is_balanced, allocateLoadBalancerNodePorts=True, loadBalancerClass=None)
-    is_checked = is_balanced and spec["externalTrafficPolicy"] == "Local"
-    settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", SERVER_ALLOCATED))
+    set_or_clear(has_node_ports or spec.get("externalIPs"), externalTrafficPolicy="Cluster")
+    set_or_clear(is_load_balancer, allocateLoadBalancerNodePorts=True, loadBalancerClass=None)
+    has_health_check = is_load_balancer and spec["externalTrafficPolicy"] == "Local"
+    set_or_clear(
+        has_health_check, healthCheckNodePort=old_spec.get("healthCheckNodePort", SERVER_ALLOCATED)
+    )
     affinity = {"clientIP": {"timeoutSeconds": 10800}}
-    settle(spec["sessionAffinity"] == "ClientIP", sessionAffinityConfig=affinity)
+    set_or_clear(spec["sessionAffinity"] == "ClientIP", sessionAffinityConfig=affinity)
     if spec["sessionAffinity"] == "None":
         spec.pop("sessionAffinityConfig", None)
-    if was and spec["type"] == "ExternalName":
+    if old_spec and spec["type"] == "ExternalName":
         spec.pop("internalTrafficPolicy", None)
-    numbers = {each.get("name"): each.get("nodePort") for each in was.get("ports", ())}
+    old_node_ports = {each.get("name"): each.get("nodePort") for each in old_spec.get("ports", ())}
     for port in spec.get("ports", ()):
         if has_node_ports and spec.get("allocateLoadBalancerNodePorts", True):
-            _set_missing_fields(port, nodePort=numbers.get(port.get("name")) or SERVER_ALLOCATED)
-        elif not has_node_ports and port.get("nodePort") in numbers.values():
+            _set_missing_fields(
+                port, nodePort=old_node_ports.get(port.get("name")) or SERVER_ALLOCATED
+            )
+        elif not has_node_ports and port.get("nodePort") in old_node_ports.values():
             port.pop("nodePort", None)
-    if not is_balanced and was.get("type") == "LoadBalancer":
+    if not is_load_balancer and old_spec.get("type") == "LoadBalancer":
         service["status"] = {}
 
 
@@ -428,10 +437,10 @@ def _set_autoscaler_defaults(autoscaler: Any, old: Any, listed: Lister) -> None:
             spec, metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}]
         )
     limits = {"scaleUp": {"Pods": 4, "Percent": 100}, "scaleDown": {"Percent": 100}}
-    for way, by_type in limits.items() if "behavior" in spec else ():
+    for direction, by_type in limits.items() if "behavior" in spec else ():
         policies = [{"type": t, "value": v, "periodSeconds": 15} for t, v in by_type.items()]
         _set_missing_fields(
-            spec["behavior"].setdefault(way, {}), selectPolicy="Max", policies=policies
+            spec["behavior"].setdefault(direction, {}), selectPolicy="Max", policies=policies
         )
 
 

@@ -1,4 +1,8 @@
-"""Traversal and comparison of API objects as JSON, guided by the OpenAPI schema."""
+"""Traversal and comparison of API objects as JSON, guided by the OpenAPI schema.
+
+A *type* is a scalar's name, a struct's name with its group and version (``core/v1/PodSpec``),
+``[]T`` for a list of T, or ``{}T`` for a map of T. Only a struct's name has a slash.
+"""
 
 from __future__ import annotations
 
@@ -58,18 +62,18 @@ def walk_structs(data: Any, type: str = "", path: str = "") -> Iterator[tuple[st
         yield type, path, data
         fields = struct_fields(type)
         for key, value in data.items():
-            inner = fields.get(key, _UNTYPED_FIELD).type
-            if "/" in inner and value is not None and key != "managedFields":
-                yield from walk_structs(value, inner, f"{path}{key}.")
+            field_type = fields.get(key, _UNTYPED_FIELD).type
+            if "/" in field_type and value is not None and key != "managedFields":
+                yield from walk_structs(value, field_type, f"{path}{key}.")
 
 
 def index_by_struct(table: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
     """Index a table, whose keys list several struct names, by each of those names."""
-    found: dict[str, dict[str, Any]] = {}
+    by_struct: dict[str, dict[str, Any]] = {}
     for names, entries in table.items():
         for name in names.split():
-            found.setdefault(name, {}).update(entries)
-    return found
+            by_struct.setdefault(name, {}).update(entries)
+    return by_struct
 
 
 def parse_milli_quantity(quantity: Any) -> int:
@@ -89,10 +93,10 @@ def describe_field_differences(
     type = field.type
     if isinstance(expected, dict | None) and isinstance(found, dict | None):
         for key in sorted({*(expected or ()), *(found or ())}):
-            one, other = (expected or {}).get(key), (found or {}).get(key)
-            if one or other or "/" not in type:
+            expected_value, actual_value = (expected or {}).get(key), (found or {}).get(key)
+            if expected_value or actual_value or "/" not in type:
                 yield from describe_field_differences(
-                    one, other, field_schema_of(type, key), f"{path}.{key}"
+                    expected_value, actual_value, field_schema_of(type, key), f"{path}.{key}"
                 )
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         if type.endswith("/MetricSpec"):  # autoscaling/v1 moves the CPU target to the end

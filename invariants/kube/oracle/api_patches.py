@@ -18,7 +18,10 @@ from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.schema.openapi import FieldSchema
 
 OwnedPath: TypeAlias = tuple[str, ...]
-"""A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``."""
+"""A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``.
+
+``f:`` selects a field, ``v:`` a list item by its value, and ``k:`` a list item by its keys.
+"""
 
 
 def apply_merge_patch(data: Any, patch: Any, type: str = "") -> Any:
@@ -65,20 +68,22 @@ def apply_json_patch(data: Any, operations: list[Any]) -> Any:
         return parent, key
 
     try:
-        for each in operations:
-            name, value = each["op"], each.get("value")
-            if name in ("copy", "move"):
-                parent, key = locate(each["from"])
-                value = parent.pop(key) if name == "move" else deep_copy_json(parent[key])
-            parent, key = locate(each["path"])
-            if name == "test":
+        for operation in operations:
+            op, value = operation["op"], operation.get("value")
+            if op in ("copy", "move"):
+                parent, key = locate(operation["from"])
+                value = parent.pop(key) if op == "move" else deep_copy_json(parent[key])
+            parent, key = locate(operation["path"])
+            if op == "test":
                 if value != (parent.get(key) if isinstance(parent, dict) else parent[key]):
                     return None
-            elif name == "remove":
+            elif op == "remove":
                 del parent[key]
-            elif name == "replace" or isinstance(parent, dict):
+            elif op == "replace" or isinstance(parent, dict):
                 parent[key] = value
             else:
+                # Indexing a range resolves a negative index, and raises IndexError for one out of
+                # bounds.
                 parent.insert(range(len(parent) + 1)[key], value)
     except LookupError:
         return None
@@ -86,17 +91,17 @@ def apply_json_patch(data: Any, operations: list[Any]) -> Any:
 
 
 def _leaf_paths(tree: Mapping[str, Any], prefix: OwnedPath = ()) -> Iterator[OwnedPath]:
-    for key, inner in tree.items():
-        yield from _leaf_paths(inner, (*prefix, key)) if inner else [(*prefix, key)]
+    for key, subtree in tree.items():
+        yield from _leaf_paths(subtree, (*prefix, key)) if subtree else [(*prefix, key)]
 
 
 def owned_paths(obj: Any, manager: tuple[str, str, str]) -> tuple[set[OwnedPath], set[OwnedPath]]:
     """Return the paths that a (name, operation, subresource) owns, and those that others own."""
-    found: tuple[set[OwnedPath], set[OwnedPath]] = set(), set()
+    own_and_foreign: tuple[set[OwnedPath], set[OwnedPath]] = set(), set()
     for each in value_at_path(obj, "metadata.managedFields", ()):
         is_other = (each["manager"], each["operation"], each.get("subresource", "")) != manager
-        found[is_other].update(_leaf_paths(each["fieldsV1"]))
-    return found
+        own_and_foreign[is_other].update(_leaf_paths(each["fieldsV1"]))
+    return own_and_foreign
 
 
 def value_at_owned_path(data: Any, path: OwnedPath) -> Any:
@@ -110,6 +115,7 @@ def value_at_owned_path(data: Any, path: OwnedPath) -> Any:
             data = next((each for each in data if each == parse_json(step[2:])), None)
         else:
             key = parse_json(step[2:]).items()
+            # A port's key includes its protocol, which a request may leave to the default.
             data = next((e for e in data if key <= ({"protocol": "TCP"} | e).items()), None)
     return data
 

@@ -55,21 +55,22 @@ _NEVER_REPLACED_PATHS = (
 def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     """Describe each rule that the change from ``old`` to ``new`` breaks."""
     kind = new["kind"]
-    fixed = [
+    immutable = [
         *_immutable_paths(
             {**UPDATE_VALIDATION_RULES.get(kind, {}), **_EXTRA_IMMUTABLE_FIELDS.get(kind, {})}, old
         )
     ]
-    fixed += (
+    immutable += (
         each
         for each in _NEVER_REPLACED_PATHS
         if value_at_path(old, each) and value_at_path(new, each)
     )
     if value_at_path(old, "spec.type") == value_at_path(new, "spec.type") == "LoadBalancer":
-        fixed.append("spec.loadBalancerClass")
+        immutable.append("spec.loadBalancerClass")
     if new["apiVersion"] == "events.k8s.io/v1":
-        fixed += sorted({*old, *new} - {"metadata", "series"})
-    for path in fixed + ["data", "binaryData", "immutable"] * old.get("immutable", False):
+        immutable += sorted({*old, *new} - {"metadata", "series"})
+    # An immutable ConfigMap or Secret also fixes its data.
+    for path in immutable + ["data", "binaryData", "immutable"] * old.get("immutable", False):
         field = reduce(
             lambda f, key: field_schema_of(f.type, key),
             path.split("."),
@@ -85,8 +86,10 @@ def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
         old, "status.collisionCount", 0
     ):
         yield "status.collisionCount never decreases"
-    was, now = (set(value_at_path(each, "metadata.finalizers", ())) for each in (old, new))
-    if now - was and value_at_path(old, "metadata.deletionTimestamp"):
+    old_finalizers, new_finalizers = (
+        set(value_at_path(each, "metadata.finalizers", ())) for each in (old, new)
+    )
+    if new_finalizers - old_finalizers and value_at_path(old, "metadata.deletionTimestamp"):
         yield "a terminating object gets no new finalizer"
     if kind == "Pod":
         if subresource == "resize":
@@ -100,9 +103,11 @@ def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
         for states in zip(
             *(values_at_path(e, "status.containerStatuses.state") for e in (old, new)), strict=False
         ):
-            code, later = (value_at_path(each, "terminated.exitCode") for each in states)
-            is_final = policy == "Never" or (policy == "OnFailure" and code == 0)
-            if code is not None and later is None and is_final:
+            old_exit_code, new_exit_code = (
+                value_at_path(each, "terminated.exitCode") for each in states
+            )
+            is_final = policy == "Never" or (policy == "OnFailure" and old_exit_code == 0)
+            if old_exit_code is not None and new_exit_code is None and is_final:
                 yield "a container that has finished stays terminated"
     elif kind == "CustomResourceDefinition":
         if {*value_at_path(old, "status.storedVersions", ())} - {
@@ -118,18 +123,20 @@ def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     elif kind == "Job":
         yield from _job_update_errors(old, new)
     elif kind == "PersistentVolumeClaim":
-        size, wanted = (
+        old_size, new_size = (
             parse_milli_quantity(value_at_path(each, "spec.resources.requests.storage"))
             for each in (old, new)
         )
         is_modified = (
-            size != wanted
+            old_size != new_size
             or len({value_at_path(e, "spec.volumeAttributesClassName") for e in (old, new)}) > 1
         )
         if is_modified and value_at_path(old, "status.phase") != "Bound":
             yield "only a bound claim can change its size or VolumeAttributesClass"
         elif (
-            size > wanted <= parse_milli_quantity(value_at_path(old, "status.capacity.storage", 0))
+            old_size
+            > new_size
+            <= parse_milli_quantity(value_at_path(old, "status.capacity.storage", 0))
         ):
             yield "a claim cannot shrink to its capacity or below"
 
@@ -152,32 +159,38 @@ def _pod_resize_errors(old: Any, new: Any) -> Iterator[str]:
         *value_at_path(new, "resources.limits", ())
     }:
         yield "pod-level limits cannot be removed"
-    for was, now in zip(containers_in(old), containers_in(new), strict=True):
-        is_running = was in old["containers"] or was.get("restartPolicy") == "Always"
-        for each in describe_field_differences(was, now, FieldSchema("core/v1/Container")):
-            if not is_running or not re.match(r"resources\.\w+\.(cpu|memory) is '", each):
-                yield f"only the CPU and memory of running containers change, but {each}"
+    for old_container, new_container in zip(containers_in(old), containers_in(new), strict=True):
+        is_running = (
+            old_container in old["containers"] or old_container.get("restartPolicy") == "Always"
+        )
+        for difference in describe_field_differences(
+            old_container, new_container, FieldSchema("core/v1/Container")
+        ):
+            if not is_running or not re.match(r"resources\.\w+\.(cpu|memory) is '", difference):
+                yield f"only the CPU and memory of running containers change, but {difference}"
 
 
 def _is_affinity_narrowed(old: Any, new: Any) -> bool:
     path = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
-    was, now = (
+    old_terms, new_terms = (
         [e["matchExpressions"] for e in value_at_path(each, path, ())] for each in (old, new)
     )
-    return not was or (
-        len(was) == len(now) and all(b[: len(a)] == a for a, b in zip(was, now, strict=True))
+    return not old_terms or (
+        len(old_terms) == len(new_terms)
+        and all(b[: len(a)] == a for a, b in zip(old_terms, new_terms, strict=True))
     )
 
 
 def _pod_update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
-    def keeps(key: str, part: Any, whole: Any) -> bool:
-        some, rest = (
+    def is_subset(key: str, smaller: Any, larger: Any) -> bool:
+        # tolerationSeconds may change, so it is masked for the comparison.
+        items, all_items = (
             [e | {"tolerationSeconds": 0} for e in value_at_path(each, key, ())]
-            for each in (part, whole)
+            for each in (smaller, larger)
         )
-        return all(each in rest for each in some)
+        return all(each in all_items for each in items)
 
-    was, now = (each.get("activeDeadlineSeconds", 2**63) for each in (old, new))
+    old_deadline, new_deadline = (each.get("activeDeadlineSeconds", 2**63) for each in (old, new))
     is_narrowed = (
         value_at_path(old, "nodeSelector", {}).items()
         <= value_at_path(new, "nodeSelector", {}).items()
@@ -186,11 +199,11 @@ def _pod_update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
         "containers.image": True,
         "initContainers.image": True,
         "affinity": "schedulingGates" in old and _is_affinity_narrowed(old, new),
-        "activeDeadlineSeconds": now < was,
-        "tolerations": keeps("tolerations", old, new),
-        "schedulingGates": keeps("schedulingGates", new, old),
+        "activeDeadlineSeconds": new_deadline < old_deadline,
+        "tolerations": is_subset("tolerations", old, new),
+        "schedulingGates": is_subset("schedulingGates", new, old),
         "nodeSelector": is_narrowed and "schedulingGates" in old,
-        "ephemeralContainers": subresource and keeps("ephemeralContainers", old, new),
+        "ephemeralContainers": subresource and is_subset("ephemeralContainers", old, new),
     }
     for path in sorted(_changed_fields(old, new)):
         if not allowed.get(path, allowed.get(path.partition(".")[0])):
@@ -215,21 +228,22 @@ def _job_update_errors(old: Any, new: Any) -> Iterator[str]:
         )
         for e in (old, new)
     ]
-    is_idle = value_at_path(old, "spec.suspend") and not started
-    directives = (
+    is_unstarted = value_at_path(old, "spec.suspend") and not started
+    mutable_paths = (
         ("nodeSelector", "tolerations", "schedulingGates", "affinity.nodeAffinity")
-        if is_idle
+        if is_unstarted
         else ()
     )
     for path in sorted(
         _changed_fields(value_at_path(old, "spec.template.spec"), spec["template"]["spec"])
     ):
-        if not path.startswith(directives):
+        if not path.startswith(mutable_paths):
             yield f"spec.template.spec.{path} is immutable"
-    if not is_idle and value_at_path(old, "spec.template.metadata") != value_at_path(
+    if not is_unstarted and value_at_path(old, "spec.template.metadata") != value_at_path(
         spec, "template.metadata"
     ):
         yield "spec.template.metadata is immutable"
+    # An elastic Indexed Job loses successes when it is scaled down.
     for path in ("status.failed", "status.succeeded")[: 1 if is_elastic else 2]:
         if value_at_path(new, path, 0) < value_at_path(old, path, 0):
             yield f"{path} never decreases"

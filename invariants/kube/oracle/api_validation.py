@@ -62,6 +62,8 @@ _UNCHECKED_PATHS = re.compile(
     r"nodeStageSecretRef|\.metric\.selector|Of\[|\.not\.|status\.(allocation|currentMetrics)"
     r"|\.metadata\.ownerReferences"
 )
+"""Structs whose path matches this pattern are not validated here."""
+
 _LABEL_MAP_FIELDS = ("labels", "matchLabels", "nodeSelector", "selector")
 
 
@@ -84,22 +86,24 @@ def _host_ports(spec: Any) -> list[Any]:
 
 def _pod_resources_cover_containers(spec: Any) -> bool:
     for path in ("resources.requests", "resources.limits"):
-        for name, most in value_at_path(spec, path, {}).items():
-            each = [
+        for name, pod_amount in value_at_path(spec, path, {}).items():
+            amounts = [
                 parse_milli_quantity(value_at_path(e, path, {}).get(name, 0))
                 for e in spec["containers"]
             ]
-            if parse_milli_quantity(most) < (sum(each) if path.endswith("requests") else max(each)):
+            if parse_milli_quantity(pod_amount) < (
+                sum(amounts) if path.endswith("requests") else max(amounts)
+            ):
                 return False
     return True
 
 
 def _selector_matches_template(spec: Any) -> bool:
     selector = value_at_path(spec, "selector", {})
-    wanted = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
+    required = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
     labels = value_at_path(spec, "template.metadata.labels", {})
     terms = values_at_path(selector, "matchExpressions")
-    return wanted.items() <= labels.items() and all(
+    return required.items() <= labels.items() and all(
         e["key"] in labels for e in terms if e["operator"] in ("In", "Exists")
     )
 
@@ -300,6 +304,8 @@ _VALIDATION_RULES_TABLE: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         ),
     },
 }
+"""By struct names: each rule in words, and a predicate that is true of a valid struct."""
+
 _RULES_BY_STRUCT = index_by_struct(_VALIDATION_RULES_TABLE)
 
 
@@ -316,15 +322,15 @@ def _is_unvalidated_field(name: str) -> bool:
 
 
 def field_error(name: str, field: FieldSchema, value: Any) -> str:
-    """Say why a value is invalid for a ``Struct.field`` in any object, or return ""."""
+    """Return why a value is invalid for the ``Struct.field`` in ``name``, or ""."""
     if _is_unvalidated_field(name):
         return ""
-    if domain := value_constraint_of(name):
-        is_good = all(
-            satisfies_constraint(domain, each)
+    if constraint := value_constraint_of(name):
+        is_valid = all(
+            satisfies_constraint(constraint, each)
             for each in (value if isinstance(value, list) else [value])
         )
-        return "" if is_good or value == "" else f"is not {describe_constraint(domain)}"
+        return "" if is_valid or value == "" else f"is not {describe_constraint(constraint)}"
     if not value:
         return ""
     if field.type == "string":
@@ -335,6 +341,7 @@ def field_error(name: str, field: FieldSchema, value: Any) -> str:
         )
         return "is malformed" if is_wrong else ""
     if field.type == "intstr" and str(value)[-1] == "%":
+        # A message multiplied by False is "".
         return "exceeds 100%" * (
             int(value[:-1]) > 100 and name != "RollingUpdateDeployment.maxSurge"
         )
@@ -363,26 +370,26 @@ def object_errors(obj: Any) -> Iterator[str]:
         _NAME_FORMATS.get(obj["kind"], "subdomain"), value_at_path(obj, "metadata.name")
     ):
         yield "metadata.name is malformed"
-    for type, path, part in walk_structs(obj):
+    for type, path, struct in walk_structs(obj):
         if _UNCHECKED_PATHS.search(path):
             continue
         if obj["kind"] == "StatefulSet":  # its controller overwrites these two
-            part = part | dict.fromkeys(("hostname", "subdomain"))
-        if type.endswith("/ServiceSpec") and part.get("type") != "ExternalName":
-            part = part | {"externalName": None}
+            struct = struct | dict.fromkeys(("hostname", "subdomain"))
+        if type.endswith("/ServiceSpec") and struct.get("type") != "ExternalName":
+            struct = struct | {"externalName": None}
         name, fields = type.rpartition("/")[2], struct_fields(type)
-        for key, value in part.items():
+        for key, value in struct.items():
             if (
                 value is not None
                 and key in fields
-                and (why := field_error(f"{name}.{key}", fields[key], value))
+                and (error := field_error(f"{name}.{key}", fields[key], value))
             ):
-                yield f"{path}{key} {why}"
+                yield f"{path}{key} {error}"
         for conditions in field_conflicts().get(name, ()):
-            if condition_holds(conditions[0], part) and all(
-                condition_holds(each, part) for each in conditions[1:]
+            if condition_holds(conditions[0], struct) and all(
+                condition_holds(each, struct) for each in conditions[1:]
             ):
                 yield f"in {path[:-1] or 'the object'}, {describe_conditions(conditions)}"
-        for rule, is_kept in _RULES_BY_STRUCT.get(name, {}).items():
-            if not is_kept(part):
+        for rule, is_satisfied in _RULES_BY_STRUCT.get(name, {}).items():
+            if not is_satisfied(struct):
                 yield f"{path[:-1] or 'the object'} violates the rule that {rule}"

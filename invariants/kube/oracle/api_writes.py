@@ -64,6 +64,8 @@ _CREATE_ON_UPDATE_KINDS = (
     "RoleBinding",
     "ClusterRoleBinding",
 )
+"""The kinds for which a PUT creates the object if it does not exist."""
+
 
 _INVALID_OPTION_COMBINATIONS = (
     "resourceVersionMatch !resourceVersion !watch",
@@ -78,12 +80,25 @@ _INVALID_OPTION_COMBINATIONS = (
     "orphanDependents propagationPolicy",
     "propagationPolicy !propagationPolicy=Orphan|Background|Foreground",
 )
+"""Request options that do not go together, each as conditions that all hold.
+
+``name`` means that the option is set, ``name=a|b`` that it has one of these values, and ``!``
+negates a condition.
+"""
+
 
 RejectionReasons = Iterator[tuple[int, str]]
+"""Pairs of an HTTP status code and the reason for rejecting a request."""
 
 
 class HttpExchange:
-    """A request, its response and the state before it, with objects as plain JSON."""
+    """A request, its response and the state before it, with objects as plain JSON.
+
+    - ``seen``: the observation of the exchange. ``sent`` is its request.
+    - ``old``: the object that was stored before the request, or None.
+    - ``options``: the DeleteOptions of a deletion or an eviction.
+    - ``manager``: (field manager, operation, subresource), as in ``managedFields``.
+    """
 
     def __init__(self, seen: Exchanged, plane: ControlPlane) -> None:
         self.seen, self.sent, self.plane = seen, seen.sent, plane
@@ -128,44 +143,54 @@ class HttpExchange:
     @cached_property
     def requested(self) -> Any:
         """The object that the client asks for, or None if its patch does not apply."""
-        type, old, body = self.sent.type, self.old, self.body
-        if not type:
+        patch_type, old, body = self.sent.type, self.old, self.body
+        if not patch_type:
             return body or old
-        if type == "apply":
+        if patch_type == "apply":
             return server_side_apply(
                 old, body, self.manager, custom_resource_schema(body, self.listed)
             )
-        if type == "json":
+        if patch_type == "json":
             return apply_json_patch(old, body)
-        return apply_merge_patch(old, body, openapi_type_of(old) if type == "strategic" else "")
+        return apply_merge_patch(
+            old, body, openapi_type_of(old) if patch_type == "strategic" else ""
+        )
 
     @cached_property
     def expected(self) -> Any:
         """The object that is stored if the request is accepted."""
-        obj, old, part = self.requested, None if self.is_create else self.old, self.sent.subresource
+        obj, old, subresource = (
+            self.requested,
+            None if self.is_create else self.old,
+            self.sent.subresource,
+        )
         is_custom = not openapi_type_of(obj)
-        if part == "status":
+        if subresource == "status":
+            # A status write also changes the metadata, except that of a custom resource.
             obj = self.old | {key: obj.get(key) for key in ("status", "metadata")[: 2 - is_custom]}
+            # It leaves one metadata field of these kinds as it was.
             if key := {"Pod": "ownerReferences", "Deployment": "labels"}.get(obj["kind"]):
                 obj["metadata"] = obj["metadata"] | {key: value_at_path(old, f"metadata.{key}")}
-        elif part == "resize":
-            sizes = {
+        elif subresource == "resize":
+            resized = {
                 key: [
-                    was | {"resources": now["resources"]}
-                    for was, now in zip(
+                    current | {"resources": desired["resources"]}
+                    for current, desired in zip(
                         value_at_path(old, f"spec.{key}"), obj["spec"][key], strict=True
                     )
                 ]
                 for key in ("containers", "initContainers")
                 if key in obj["spec"]
             }
-            obj = apply_merge_patch(old, {"spec": sizes})
+            obj = apply_merge_patch(old, {"spec": resized})
             obj["spec"] |= {
                 key: self.requested["spec"].get(key) for key in {"resources"} & {*obj["spec"]}
             }
-        elif part:
-            key = "replicas" if part == "scale" else "ephemeralContainers"
+        elif subresource:
+            key = "replicas" if subresource == "scale" else "ephemeralContainers"
             obj = apply_merge_patch(old, {"spec": {key: obj["spec"].get(key)}})
+        # A write of the main resource cannot set the status. The exceptions are a new Node, and a
+        # custom resource without a status subresource.
         elif (old or obj["kind"] != "Node") and (
             not is_custom or custom_resource_schema(obj, self.listed)[STATUS_SUBRESOURCE_KEY]
         ):
@@ -175,7 +200,7 @@ class HttpExchange:
         if is_custom:
             return prune_and_default(obj, custom_resource_schema(obj, self.listed))
         obj = apply_defaults(obj, old, self.listed)
-        if old and obj["kind"] == "Pod" and not part:
+        if old and obj["kind"] == "Pod" and not subresource:
             add_default_tolerations(obj["spec"])
         return obj
 
@@ -239,11 +264,11 @@ class HttpExchange:
             yield 500, "the pod has several budgets"
         for budget in budgets:
             status, policy = budget.status, budget.spec.rest.get("unhealthyPodEvictionPolicy")
-            is_spare = (
+            may_evict_unready = (
                 policy == "AlwaysAllow" or status.current_healthy >= status.desired_healthy > 0
             )
             is_stale = status.observed_generation < budget.metadata.generation
-            if (is_ready or not is_spare) and (is_stale or not status.disruptions_allowed):
+            if (is_ready or not may_evict_unready) and (is_stale or not status.disruptions_allowed):
                 yield 429, "the pod's budget allows no disruption"
 
     def _object_rejections(self) -> RejectionReasons:
@@ -258,35 +283,38 @@ class HttpExchange:
             stored = None if self.is_create else self.old
             yield from ((422, why) for why in schema_errors(self.expected, schema, old=stored))
         if self.query.get("fieldValidation") == "Strict":
-            for name, prefix, part in walk_structs(self.requested):
-                for key in sorted(part.keys() - struct_fields(name).keys()):
+            for type_name, prefix, struct in walk_structs(self.requested):
+                for key in sorted(struct.keys() - struct_fields(type_name).keys()):
                     yield 422 if self.sent.type else 400, f"{prefix}{key} is unknown"
         obj, old = self.expected, self.old
         yield from ((422, why) for why in object_errors(obj))
         if obj["kind"] == "Service" and not self.sent.subresource:
-            sent, was = (
+            families, old_families = (
                 value_at_path(each, "spec.ipFamilies")
                 for each in (self.requested, None if self.is_create else old)
             )
             if (
-                sent
-                and sent != was
-                and len(sent) != len(value_at_path(obj, "spec.ipFamilies", sent))
-                and (was or sent[1:])
+                families
+                and families != old_families
+                and len(families) != len(value_at_path(obj, "spec.ipFamilies", families))
+                and (old_families or families[1:])
             ):
                 yield 422, "only ipFamilyPolicy adds or removes an IP family"
-        yield from ((403, why) for why in self._denials(None if self.is_create else old))
+        yield from ((403, why) for why in self._admission_denials(None if self.is_create else old))
         if self.is_create or old is None:
             yield from self._creation_rejections(obj)
             return
         yield from ((422, why) for why in update_errors(old, obj, self.sent.subresource))
         can_conflict = self.sent.type == "apply" and self.query.get("force") != "true"
+        # Apply conflicts if it changes a field that another manager owns.
         for path in sorted(owned_paths(old, self.manager)[1]) if can_conflict else ():
             value = value_at_owned_path(self.body, path)
             is_written = path[-1] != "." and (path[0] == "f:status") == bool(self.sent.subresource)
-            last = value_at_path(old, "metadata.annotations", {}).get(LAST_APPLIED_ANNOTATION, "{}")
+            last_applied = value_at_path(old, "metadata.annotations", {}).get(
+                LAST_APPLIED_ANNOTATION, "{}"
+            )
             if self.manager[0] == "kubectl" and value_at_owned_path(
-                parse_json(last), path
+                parse_json(last_applied), path
             ) == value_at_owned_path(old, path):
                 continue  # it takes over from its client-side apply
             if is_written and value not in (None, value_at_owned_path(old, path)):
@@ -296,10 +324,10 @@ class HttpExchange:
         if self.old:
             yield 409, "the object exists"
         namespace = self.listed("Namespace").get(self.namespace)
-        label = value_at_path(namespace, "metadata.labels", {}).get(
+        admin_access = value_at_path(namespace, "metadata.labels", {}).get(
             "resource.kubernetes.io/admin-access"
         )
-        if obj["kind"] in ("ResourceClaim", "ResourceClaimTemplate") and label != "true":
+        if obj["kind"] in ("ResourceClaim", "ResourceClaimTemplate") and admin_access != "true":
             spec = value_at_path(obj, "spec.spec", obj["spec"])
             if condition_holds("devices.requests.exactly.adminAccess", spec):
                 yield 422, "the namespace does not allow adminAccess"
@@ -310,8 +338,13 @@ class HttpExchange:
                 yield 403, "the namespace is terminating"
         if value_at_path(obj, "spec.ephemeralContainers"):
             yield 422, "a new pod has no ephemeral containers"
-        legacy = value_at_path(obj, "metadata.annotations", {}).get("kubernetes.io/ingress.class")
-        if legacy and value_at_path(obj, "spec.ingressClassName", legacy) != legacy:
+        legacy_class = value_at_path(obj, "metadata.annotations", {}).get(
+            "kubernetes.io/ingress.class"
+        )
+        if (
+            legacy_class
+            and value_at_path(obj, "spec.ingressClassName", legacy_class) != legacy_class
+        ):
             yield 422, "the Ingress names two classes"
         for other in self.listed("Service").values() if obj["kind"] == "Service" else ():
             is_taken = value_at_path(obj, "spec.clusterIP") in {
@@ -320,23 +353,23 @@ class HttpExchange:
             if is_taken or node_ports(obj) & node_ports(other):
                 yield 422, "the cluster IP or node port is allocated"
 
-    def _denials(self, old: Any) -> Iterator[str]:
-        obj, part = self.expected, self.sent.subresource
-        if part == "status":
+    def _admission_denials(self, old: Any) -> Iterator[str]:
+        obj, subresource = self.expected, self.sent.subresource
+        if subresource == "status":
             return
         yield from class_admission_denials(obj, old, self.listed)
         if obj["kind"] == "Pod":
             namespace = self.listed("Namespace").get(self.namespace)
             yield from pod_security_denials(obj, old, namespace, self.plane.config.release)
-        is_sized = not old or part == "resize" or obj["kind"] != "Pod"
-        if is_sized and not value_at_path(old, "metadata.deletionTimestamp"):
+        checks_limits = not old or subresource == "resize" or obj["kind"] != "Pod"
+        if checks_limits and not value_at_path(old, "metadata.deletionTimestamp"):
             yield from limit_range_denials(obj, self.listed)
         if self.plane.objects("ResourceQuota"):
-            sent = apply_merge_patch(
+            quota_object = apply_merge_patch(
                 obj if obj["kind"] != "Service" else self.requested,
                 {"metadata": {"namespace": self.namespace}, "status": value_at_path(old, "status")},
             )
-            yield from quota_denials(sent, old, self.plane)
+            yield from quota_denials(quota_object, old, self.plane)
 
 
 def node_ports(service: Any) -> set[int]:

@@ -53,7 +53,7 @@ def violates_volume_affinity(volume: Any, node: Node) -> bool:
     return not matches_node_affinity({}, terms, node.metadata.labels, node.metadata.name)
 
 
-def _is_large_enough(volume: Any, claim: Any) -> bool:
+def _has_size_and_volume_mode(volume: Any, claim: Any) -> bool:
     """Return whether the volume has the claim's size and volumeMode."""
     modes = {each.spec.rest.get("volumeMode") == "Block" for each in (volume, claim)}
     requested: int = claim.spec.resources.requests.get("storage", 0)
@@ -108,7 +108,7 @@ class StorageObjects:
         """Return whether the volume has the claim's size, modes, class and labels."""
         selector = None if claim.spec.rest.get("volumeName") else claim.spec.rest.get("selector")
         return (
-            _is_large_enough(volume, claim)
+            _has_size_and_volume_mode(volume, claim)
             and self.class_name(volume) == self.class_name(claim)
             and access_modes(claim) <= access_modes(volume)
             and (
@@ -120,14 +120,14 @@ class StorageObjects:
     def reserved_for(self, claim: Any) -> list[Any]:
         """Return the usable volumes whose claimRef names the claim.
 
-        Access modes are ignored only if the claim names the volume in turn.
+        Access modes are ignored only if the claim also names the volume.
         """
-        names = (key_of(claim), ""), (key_of(claim), claim.metadata.uid)
+        references = (key_of(claim), ""), (key_of(claim), claim.metadata.uid)
         return [
             each
             for each in self._eligible(claim)
-            if claim_reference(each) in names
-            and _is_large_enough(each, claim)
+            if claim_reference(each) in references
+            and _has_size_and_volume_mode(each, claim)
             and (access_modes(claim) <= access_modes(each) or claim.spec.rest.get("volumeName"))
         ]
 
@@ -141,8 +141,11 @@ class StorageObjects:
         return [e for e in found if node is None or not violates_volume_affinity(e, node)]
 
     def _eligible(self, claim: Any) -> list[Any]:
-        named = claim.spec.rest.get("volumeName")
-        return [e for k, e in self.volumes.items() if not is_deleting(e) and (named or k) == k]
+        """Return the volumes that are not being deleted; if the claim names one, only that."""
+        volume_name = claim.spec.rest.get("volumeName")
+        return [
+            e for k, e in self.volumes.items() if not is_deleting(e) and (volume_name or k) == k
+        ]
 
     def can_provision(self, claim: Any, node: Node | None = None) -> bool:
         """Return whether the claim's class can create a volume for it, on the node if given."""

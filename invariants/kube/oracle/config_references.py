@@ -90,6 +90,7 @@ def _reference_resolves(
 ) -> bool:
     """Return whether a reference resolves. Only a volume can use a key in ``binaryData``."""
     kind, name, key = reference
+    # The configuration can declare that an object exists although it is not stored.
     if f"{kind} {namespace}/{name}" in plane.config.granted:
         return True
     found = plane.object(kind, f"{namespace}/{name}")

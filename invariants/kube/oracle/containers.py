@@ -41,18 +41,20 @@ def started_containers(
         if machine is old_machine or old_machine is None or machine.pods is old_machine.pods:
             continue
         for uid, sandbox in machine.pods.items():
-            old = old_machine.pods.get(uid)
-            if sandbox is old:
+            old_sandbox = old_machine.pods.get(uid)
+            if sandbox is old_sandbox:
                 continue
-            runs = {} if old is None else {each.name: each for each in old.containers}
+            old_runs = (
+                {} if old_sandbox is None else {each.name: each for each in old_sandbox.containers}
+            )
             for run in sandbox.containers:
-                earlier = runs.get(run.name)
+                previous = old_runs.get(run.name)
                 if run.state == "running" and (
-                    earlier is None
-                    or earlier.state != "running"
-                    or earlier.restarts != run.restarts
+                    previous is None
+                    or previous.state != "running"
+                    or previous.restarts != run.restarts
                 ):
-                    yield node, sandbox, run, earlier
+                    yield node, sandbox, run, previous
 
 
 def container_statuses(pod: Pod) -> tuple[ContainerStatus, ...]:
@@ -69,21 +71,21 @@ def should_start(pod: Pod, run: ContainerRun) -> bool:
     """Return whether the restart policy requires starting a container that is not running."""
     if run.exit_code is None:
         return True
-    inits = {each.name: each for each in pod.spec.init_containers}
-    if run.name in inits and inits[run.name].restart_policy == "Always":
+    init_containers = {each.name: each for each in pod.spec.init_containers}
+    if run.name in init_containers and init_containers[run.name].restart_policy == "Always":
         return True
     policy = pod.spec.restart_policy
-    if run.name in inits or policy == "OnFailure":
+    if run.name in init_containers or policy == "OnFailure":
         return policy != "Never" and (run.exit_code != 0 or bool(run.stopped_for))
     return policy == "Always"
 
 
 def expected_phase(pod: Pod, sandbox: Sandbox) -> str:
     """Return the pod's phase, derived from the containers on its node."""
-    inits = {each.name for each in pod.spec.init_containers}
+    init_names = {each.name for each in pod.spec.init_containers}
     sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
-    app_runs = [run for run in sandbox.containers if run.name not in inits]
-    init_runs = [run for run in sandbox.containers if run.name in inits - sidecars]
+    app_runs = [run for run in sandbox.containers if run.name not in init_names]
+    init_runs = [run for run in sandbox.containers if run.name in init_names - sidecars]
     if pod.spec.restart_policy == "Never" and any(
         r.exit_code and r.state == "ended" for r in init_runs
     ):
@@ -136,11 +138,10 @@ def termination_start(pod: Pod, sandbox: Sandbox) -> int | None:
 
 
 def kill_deadline(pod: Pod, sandbox: Sandbox) -> int | None:
-    """Return when the pod's remaining containers are killed, or None if it has no reason to
-    stop.
-    """
+    """Return when the pod's containers are killed, or None if it has no reason to stop."""
     since = termination_start(pod, sandbox)
     if since is None:
         return None
-    hook = min(longest_pre_stop(pod, sandbox), grace_period(pod))
-    return since + max(grace_period(pod), hook and hook + MIN_GRACE_AFTER_HOOK)
+    hook_seconds = min(longest_pre_stop(pod, sandbox), grace_period(pod))
+    # A preStop hook can extend the grace period by up to MIN_GRACE_AFTER_HOOK.
+    return since + max(grace_period(pod), hook_seconds and hook_seconds + MIN_GRACE_AFTER_HOOK)

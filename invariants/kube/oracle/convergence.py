@@ -19,7 +19,10 @@ SECONDS_PER_ROUND = 10
 """Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.recovery`."""
 
 BASE_ROUNDS = 60
-"""Rounds for work that does not depend on a rollout's size: twice the default toleration."""
+"""Rounds for work that does not depend on a rollout's size.
+
+This is twice the 300 seconds for which a pod tolerates an unreachable node by default.
+"""
 
 ROUNDS_PER_BATCH = 3
 """Rounds to create, observe and count one batch of pods, and to delete as many old ones."""
@@ -34,37 +37,42 @@ MAX_ROLLOUT_ROUNDS = 360
 @memoize_last_call
 def rounds_to_converge(plane: ControlPlane) -> int:
     """Return the rounds of the fair schedule within which every checked rollout can complete."""
-    rollouts = [
+    durations = [
         rollout_rounds(each, plane)
         for each in plane.objects(Deployment.kind)
         if not is_deleting(each) and completes_within_limit(each, plane)
     ]
-    rollouts += [
+    durations += [
         _rounds_for_batches(
             owner.spec.replicas, _with_clock_skew(plane, owner.spec.min_ready_seconds)
         )
         for owner in plane.objects(StatefulSet.kind)
     ]
-    rollouts += [
+    durations += [
         _rounds_for_batches(len(plane.nodes), _with_clock_skew(plane, owner.spec.min_ready_seconds))
         for owner in plane.objects(DaemonSet.kind)
     ]
-    rollouts += [  # the CPU use of newly added pods counts only once they appear ready
+    durations += [  # the CPU use of newly added pods counts only once they appear ready
         scaler.spec.max_replicas * max_clock_skew(plane) // SECONDS_PER_ROUND
         for scaler in plane.objects("HorizontalPodAutoscaler")
     ]
-    return BASE_ROUNDS + min(max(rollouts, default=0), MAX_ROLLOUT_ROUNDS) + _rounds_to_stop(plane)
+    return (
+        BASE_ROUNDS
+        + min(max(durations, default=0), MAX_ROLLOUT_ROUNDS)
+        + _rounds_for_slow_terminations(plane)
+    )
 
 
 def _with_clock_skew(plane: ControlPlane, min_ready_seconds: int) -> int:
-    """Add the clock skew to minReadySeconds: a kubelet whose clock is ahead reports a later
-    time.
+    """Add the clock skew to a non-zero minReadySeconds.
+
+    A kubelet whose clock is ahead reports that a pod became ready at a later time.
     """
     return min_ready_seconds and min_ready_seconds + max_clock_skew(plane)
 
 
 @memoize_last_call
-def _rounds_to_stop(plane: ControlPlane) -> int:
+def _rounds_for_slow_terminations(plane: ControlPlane) -> int:
     """Return the rounds for pods with a preStop hook to use up long grace periods in sequence."""
     kinds = (Deployment.kind, StatefulSet.kind, DaemonSet.kind)
     specs = [owner.spec.template.spec for kind in kinds for owner in plane.objects(kind)]
@@ -96,6 +104,7 @@ def rollout_rounds(deployment: Deployment, plane: ControlPlane | None = None) ->
     batch_size = max(1, bounds.most - bounds.least)
     seconds = deployment.spec.min_ready_seconds
     return _rounds_for_batches(
+        # The number of batches, rounded up.
         -(-deployment.spec.replicas // batch_size),
         seconds if plane is None else _with_clock_skew(plane, seconds),
     )
@@ -103,5 +112,6 @@ def rollout_rounds(deployment: Deployment, plane: ControlPlane | None = None) ->
 
 def _rounds_for_batches(batches: int, min_ready_seconds: int) -> int:
     """Return the rounds for this many batches, plus one batch for start-up."""
-    ready = -(-min_ready_seconds // SECONDS_PER_ROUND)
-    return (1 + batches) * (ROUNDS_PER_BATCH + ready)
+    # Rounded up.
+    ready_rounds = -(-min_ready_seconds // SECONDS_PER_ROUND)
+    return (1 + batches) * (ROUNDS_PER_BATCH + ready_rounds)

@@ -29,6 +29,8 @@ CRON_MACROS = {
 }
 
 FIXED_ZONE_OFFSETS = {None: 0, "UTC": 0, "Etc/UTC": 0, "Asia/Kolkata": 5 * HOUR + 1800}
+"""Seconds ahead of UTC, for the zones without daylight saving time."""
+
 CENTRAL_EUROPE_ZONES = ("Europe/Berlin", "Europe/Paris", "Europe/Vienna")
 MONTH_NAMES = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 WEEKDAY_NAMES = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -51,10 +53,12 @@ def parse_every_interval(schedule: str) -> int | None:
     """Return the period in seconds of a schedule such as ``@every 1m30s``, or None for others."""
     if not schedule.startswith("@every "):
         return None
+    # Any other unit is a spelling of microseconds.
     seconds = sum(
         Fraction(number) * _SECONDS_PER_UNIT.get(unit, Fraction(1, 10**6))
         for number, unit in _DURATION_PART.findall(schedule)
     )
+    # The period is at least one second, even if the duration is negative.
     return 1 if "-" in schedule else max(1, int(seconds))
 
 
@@ -76,75 +80,84 @@ def fixed_interval(schedule: str) -> int | None:
 @lru_cache(maxsize=64)
 def _first_sunday_from(year: str, month: str, earliest_day: int) -> int:
     """Return the Unix time of 00:00 UTC on the first Sunday that is no earlier than this day."""
-    at = parse_time(f"{year}-{month}-{earliest_day:02}T00:00:00Z") or 0
-    while _weekday(at):
-        at += 86400
-    return at
+    midnight = parse_time(f"{year}-{month}-{earliest_day:02}T00:00:00Z") or 0
+    while _weekday(midnight):
+        midnight += 86400
+    return midnight
 
 
-def _weekday(at: int) -> int:
+def _weekday(timestamp: int) -> int:
     """Return the day of the week, with 0 for Sunday. 4 January 1970 was a Sunday."""
-    return (at // 86400 - 3) % 7
+    return (timestamp // 86400 - 3) % 7
 
 
-def _local_time(at: int, zone: str | None) -> int | None:
+def _local_time(utc: int, zone: str | None) -> int | None:
     """Return the local time in the zone, or None for an unsupported zone."""
     if zone in FIXED_ZONE_OFFSETS:
-        return at + FIXED_ZONE_OFFSETS[zone]
-    year = format_time(at)[:4]
+        return utc + FIXED_ZONE_OFFSETS[zone]
+    year = format_time(utc)[:4]
+    # Summer time lasts from the last Sunday of March to that of October, at 01:00 UTC.
     if zone in CENTRAL_EUROPE_ZONES:
         is_summer = (
             _first_sunday_from(year, "03", 25) + HOUR
-            <= at
+            <= utc
             < _first_sunday_from(year, "10", 25) + HOUR
         )
-        return at + (1 + is_summer) * HOUR
+        return utc + (1 + is_summer) * HOUR
+    # From the second Sunday of March to the first of November, at 02:00 local time.
     if zone == "America/New_York":
         is_summer = (
             _first_sunday_from(year, "03", 8) + 7 * HOUR
-            <= at
+            <= utc
             < _first_sunday_from(year, "11", 1) + 6 * HOUR
         )
-        return at + (is_summer - 5) * HOUR
+        return utc + (is_summer - 5) * HOUR
+    # Standard time lasts from the first Sunday of April to that of October, at 02:00 AEST.
     if zone == "Australia/Sydney":
         is_winter = (
             _first_sunday_from(year, "04", 1) - 8 * HOUR
-            <= at
+            <= utc
             < _first_sunday_from(year, "10", 1) - 8 * HOUR
         )
-        return at + (11 - is_winter) * HOUR
+        return utc + (11 - is_winter) * HOUR
     return None
 
 
-def _field_matches(field: str, number: int, least: int, words: tuple[str, ...]) -> bool:
-    """Return whether one field of a schedule matches this number."""
+def _field_matches(field: str, number: int, minimum: int, names: tuple[str, ...]) -> bool:
+    """Return whether one field of a schedule matches this number.
+
+    ``names`` are the field's symbolic values, such as ``jan``, numbered from ``minimum``. An open
+    range ends at 99, which is above the values of every field.
+    """
     for part in filter(None, field.lower().split(",")):
         span, _, step = part.partition("/")
         first, dash, last = span.partition("-")
         if first in ("*", "?"):
-            begins, ends = least, 99
+            low, high = minimum, 99
         else:
-            begins = words.index(first) + least if first in words else int(first)
-            ends = begins
+            low = names.index(first) + minimum if first in names else int(first)
+            high = low
             if dash:
-                ends = words.index(last) + least if last in words else int(last)
+                high = names.index(last) + minimum if last in names else int(last)
             elif step:
-                ends = 99
-        if begins <= number <= ends and (number - begins) % int(step or 1) == 0:
+                high = 99
+        if low <= number <= high and (number - low) % int(step or 1) == 0:
             return True
     return False
 
 
 @lru_cache(maxsize=4096)
 def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
-    """Return whether the schedule matches this minute, or None if it is unsupported."""
-    wall, fields = _local_time(at, zone), CRON_MACROS.get(schedule, schedule).split()
-    if wall is None or len(fields) != 5 or at % 60:
-        return None if wall is None or len(fields) != 5 else False
-    date = format_time(wall)
+    """Return whether the schedule matches the Unix time ``at``, or None if unsupported."""
+    local, fields = _local_time(at, zone), CRON_MACROS.get(schedule, schedule).split()
+    if local is None or len(fields) != 5 or at % 60:
+        return None if local is None or len(fields) != 5 else False
+    date = format_time(local)
+    # The offsets of these fields in YYYY-MM-DDTHH:MM.
     month, day, hour, minute = (int(date[n : n + 2]) for n in (5, 8, 11, 14))
-    of_month = _field_matches(fields[2], day, 1, ())
-    of_week = _field_matches(fields[4], _weekday(wall), 0, WEEKDAY_NAMES)
+    day_matches = _field_matches(fields[2], day, 1, ())
+    weekday_matches = _field_matches(fields[4], _weekday(local), 0, WEEKDAY_NAMES)
+    # If both day of month and day of week are restricted, either one suffices (crontab(5)).
     has_wildcard = any(
         part.startswith(("*", "?")) and int(part.partition("/")[2] or 1) == 1
         for n in (2, 4)
@@ -154,28 +167,30 @@ def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
         _field_matches(fields[0], minute, 0, ())
         and _field_matches(fields[1], hour, 0, ())
         and _field_matches(fields[3], month, 1, MONTH_NAMES)
-        and (of_month and of_week if has_wildcard else of_month or of_week)
+        and (day_matches and weekday_matches if has_wildcard else day_matches or weekday_matches)
     )
 
 
 def latest_scheduled_time(schedule: str, zone: str | None, after: int, until: int) -> int | None:
     """Return the last scheduled time in (``after``, ``until``], searching back one day, or None."""
     last = until // 60 * 60
-    for at in range(last, max(after, last - 60 * LOOKBACK_MINUTES), -60):
-        if is_scheduled_at(schedule, zone, at):
-            return at
+    for minute in range(last, max(after, last - 60 * LOOKBACK_MINUTES), -60):
+        if is_scheduled_at(schedule, zone, minute):
+            return minute
     return None
 
 
 @lru_cache(maxsize=1024)
 def _scheduled_times_in_hour(schedule: str, zone: str | None, hour: int) -> tuple[int, ...]:
     minutes = range(hour * HOUR, (hour + 1) * HOUR, 60)
-    return tuple(at for at in minutes if is_scheduled_at(schedule, zone, at))
+    return tuple(minute for minute in minutes if is_scheduled_at(schedule, zone, minute))
 
 
 def scheduled_times(schedule: str, zone: str | None, after: int, until: int) -> Iterator[int]:
     """Yield the scheduled times in (``after``, ``until``]; none if the schedule is unsupported."""
     for hour in range(after // HOUR, until // HOUR + 1):
         yield from (
-            at for at in _scheduled_times_in_hour(schedule, zone, hour) if after < at <= until
+            minute
+            for minute in _scheduled_times_in_hour(schedule, zone, hour)
+            if after < minute <= until
         )

@@ -83,8 +83,8 @@ def target_node(pod: Pod) -> str:
     required = affinity.node_affinity.required
     terms = () if required is None else required.node_selector_terms
     fields = (field for term in terms for field in term.match_fields)
-    named = [field.values[0] for field in fields if field.operator == "In" and field.values]
-    return named[0] if named else ""
+    node_names = [field.values[0] for field in fields if field.operator == "In" and field.values]
+    return node_names[0] if node_names else ""
 
 
 def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
@@ -100,8 +100,10 @@ def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
 
 
 def ready_surge_pods(pods: Iterable[Pod]) -> list[Pod]:
-    """Return those of a DaemonSet's pods that are ready, beside an older one on their node."""
-    return [pod for here in pods_by_node(pods).values() for pod in here[1:] if is_ready(pod)]
+    """Return the ready pods of a DaemonSet that share their node with an older one."""
+    return [
+        pod for node_pods in pods_by_node(pods).values() for pod in node_pods[1:] if is_ready(pod)
+    ]
 
 
 def has_earlier_min_ready_timer(pod: Pod, pods: Iterable[Pod], min_ready_seconds: int) -> bool:
@@ -135,18 +137,19 @@ def expected_status_counts(
 ) -> dict[str, int]:
     """Return the status counters, in which each node is represented by its first pod.
 
-    Updated pods are counted only if the hash of the update revision is given.
+    ``hashed`` is the hash of the update revision. Updated pods are counted only if it is given.
     """
+    # By node name: 1 if the node must run a daemon pod, else 0.
     eligible = {str(node.metadata.name): daemon_pod_count_range(owner, node)[0] for node in nodes}
-    first = {node: here[0] for node, here in pods_by_node(pods).items()}
-    counted = [pod for node, pod in first.items() if eligible.get(node)]
+    first_pods = {node: node_pods[0] for node, node_pods in pods_by_node(pods).items()}
+    counted = [pod for node, pod in first_pods.items() if eligible.get(node)]
     ready = [pod for pod in counted if is_ready(pod)]
     available = sum(has_been_ready_for(pod, owner.spec.min_ready_seconds, now) for pod in ready)
     updated = sum(pod.metadata.labels.get(REVISION_HASH_LABEL) == hashed for pod in counted)
     return {
         "desired_number_scheduled": sum(eligible.values()),
         "current_number_scheduled": len(counted),
-        "number_misscheduled": sum(eligible.get(node) == 0 for node in first),
+        "number_misscheduled": sum(eligible.get(node) == 0 for node in first_pods),
         "number_ready": len(ready),
         "number_available": available,
         "number_unavailable": sum(eligible.values()) - available,

@@ -48,7 +48,7 @@ def device_id(result: UntypedFields) -> str:
 
 
 def exclusive_devices(claim: Any) -> list[str]:
-    """Return the claim's devices, except shares of one and those for administrative access."""
+    """Return the claim's devices, except shared ones and those with adminAccess."""
     results = allocation_results(claim)
     return [device_id(e) for e in results if not (e.get("adminAccess") or e.get("shareID"))]
 
@@ -65,11 +65,11 @@ def reserving_pods(claim: Any) -> dict[str, str]:
 
 def resource_claims_of(plane: ControlPlane, pod: Pod) -> Iterator[tuple[UntypedFields, Any]]:
     """Yield each entry of the pod's ``resourceClaims``, and its stored claim or None."""
-    made = {
+    statuses = {
         e.get("name"): e for _, e in enumerate_list_field(pod.status.rest, "resourceClaimStatuses")
     }
     for _, entry in enumerate_list_field(pod.spec.rest, "resourceClaims"):
-        name = string_field(made.get(entry.get("name"), entry), "resourceClaimName")
+        name = string_field(statuses.get(entry.get("name"), entry), "resourceClaimName")
         yield entry, plane.object(CLAIM, f"{pod.metadata.namespace}/{name}") if name else None
 
 
@@ -79,7 +79,7 @@ def _device_claim_spec(claim: Any) -> UntypedFields:
 
 
 def request_alternatives(request: UntypedFields) -> list[UntypedFields]:
-    """Return the ways to satisfy a request."""
+    """Return a device request's ``firstAvailable`` entries, or else its ``exactly``."""
     return [each for _, each in enumerate_list_field(request, "firstAvailable")] or [
         nested_object(request, "exactly")
     ]
@@ -91,7 +91,7 @@ def device_requests_of(claim: Any) -> list[UntypedFields]:
 
 
 def published_devices(objects: Iterable[Any]) -> Iterator[tuple[str, UntypedFields, UntypedFields]]:
-    """Yield the ID, the slice's spec and the fields of each device in the slices among these."""
+    """Yield (ID, slice spec, device) for each device of the ResourceSlices in ``objects``."""
     for spec in (each.spec.rest for each in objects if each.kind == SLICE):
         pool = f"{string_field(spec, 'driver')}/{string_field(nested_object(spec, 'pool'), 'name')}"
         for _, device in enumerate_list_field(spec, "devices"):
@@ -101,8 +101,8 @@ def published_devices(objects: Iterable[Any]) -> Iterator[tuple[str, UntypedFiel
 def is_accessible_from_node(node: Node, selection: UntypedFields) -> bool:
     """Return whether the node passes the node selection of a slice, a device or an allocation."""
     name = node.metadata.name
-    found = enumerate_list_field(nested_object(selection, "nodeSelector"), "nodeSelectorTerms")
-    terms = tuple(decode(NodeSelectorTerm, thaw(each)) for _, each in found)
+    raw_terms = enumerate_list_field(nested_object(selection, "nodeSelector"), "nodeSelectorTerms")
+    terms = tuple(decode(NodeSelectorTerm, thaw(each)) for _, each in raw_terms)
     is_selected = matches_node_affinity({}, terms or None, node.metadata.labels, name)
     return is_selected and string_field(selection, "nodeName") in ("", name)
 
@@ -110,7 +110,10 @@ def is_accessible_from_node(node: Node, selection: UntypedFields) -> bool:
 def device_selector_results(
     request: UntypedFields, device_class: Any, spec: UntypedFields, device: UntypedFields
 ) -> set[bool | None]:
-    """Return what the selectors of a request and its class say of a device. None is unknown."""
+    """Return the results of a request's and its class's selectors for one device.
+
+    ``spec`` is that of the device's ResourceSlice. None is the result of an unsupported expression.
+    """
     return {
         _evaluate_device_selector(
             string_field(nested_object(each, "cel"), "expression"),
@@ -124,13 +127,14 @@ def device_selector_results(
 
 def _evaluate_device_selector(expression: str, driver: str, device: UntypedFields) -> bool | None:
     """Evaluate a test of the driver or of a whole number. Return None for other expressions."""
-    if found := _DRIVER_SELECTOR_PATTERN.fullmatch(expression):
-        return found[1] == driver
-    if found := _NUMBER_SELECTOR_PATTERN.fullmatch(expression):
-        name = found[2] if found[1] == driver else f"{found[1]}/{found[2]}"
-        value, bound = nested_object(device, "attributes", name).get("int"), int(found[4])
+    if parsed := _DRIVER_SELECTOR_PATTERN.fullmatch(expression):
+        return parsed[1] == driver
+    # The groups are the attribute's domain, its name, the operator and the bound.
+    if parsed := _NUMBER_SELECTOR_PATTERN.fullmatch(expression):
+        name = parsed[2] if parsed[1] == driver else f"{parsed[1]}/{parsed[2]}"
+        value, bound = nested_object(device, "attributes", name).get("int"), int(parsed[4])
         if isinstance(value, int):
-            return {"<": value < bound, "==": value == bound, ">": value > bound}[found[3]]
+            return {"<": value < bound, "==": value == bound, ">": value > bound}[parsed[3]]
     return None
 
 
@@ -152,25 +156,27 @@ def has_devices_for(plane: ControlPlane, pod: Pod, node: Node) -> bool:
             return False
         else:
             requests += (request_alternatives(each)[-1] for each in device_requests_of(claim))
-    free, options = _free_devices(plane, node), list[set[str]]()
+    free, candidates = _free_devices(plane, node), list[set[str]]()
     for request in requests:
-        wanted = plane.object(CLASS, string_field(request, "deviceClassName"))
+        device_class = plane.object(CLASS, string_field(request, "deviceClassName"))
         if (
-            not wanted
+            not device_class
             or request.get("allocationMode") == "All"
             or {*request} - _BASIC_REQUEST_FIELDS
         ):
             return False
-        said = {
-            name: device_selector_results(request, wanted, spec, device)
+        results = {
+            name: device_selector_results(request, device_class, spec, device)
             for name, spec, device in free
         }
-        if any(None in each and False not in each for each in said.values()):
+        # An unsupported selector would decide whether some device matches.
+        if any(None in each and False not in each for each in results.values()):
             return False
-        options += [{name for name in said if False not in said[name]}] * requested_device_count(
-            request
-        )
-    return has_complete_matching(options)
+        # One set of matching devices for each device that the request needs.
+        candidates += [
+            {name for name in results if False not in results[name]}
+        ] * requested_device_count(request)
+    return has_complete_matching(candidates)
 
 
 def requested_device_count(request: UntypedFields) -> int:
@@ -182,7 +188,11 @@ def requested_device_count(request: UntypedFields) -> int:
 def _free_devices(
     plane: ControlPlane, node: Node
 ) -> list[tuple[str, UntypedFields, UntypedFields]]:
-    """Return the node's plain, unallocated devices, or none if any of its pools is in flux."""
+    """Return the node's unallocated devices that have only basic fields.
+
+    Each is (ID, slice spec, device). Return none if a pool does not have exactly its
+    ``resourceSliceCount`` slices, or a device is published twice.
+    """
     slices = [
         each for each in plane.objects(SLICE) if is_accessible_from_node(node, each.spec.rest)
     ]
@@ -204,13 +214,13 @@ def has_complete_matching(options: Sequence[set[str]]) -> bool:
     """Return whether each set can be given an element of its own (bipartite matching)."""
     owners: dict[str, int] = {}
 
-    def assign(number: int, tried: set[str]) -> bool:
-        for name in sorted(options[number]):
+    def assign(index: int, tried: set[str]) -> bool:
+        for name in sorted(options[index]):
             if name not in tried:
                 tried.add(name)
                 if name not in owners or assign(owners[name], tried):
-                    owners[name] = number
+                    owners[name] = index
                     return True
         return False
 
-    return all(assign(number, set()) for number in range(len(options)))
+    return all(assign(index, set()) for index in range(len(options)))

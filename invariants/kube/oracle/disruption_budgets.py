@@ -36,6 +36,7 @@ def count_healthy(pods: Iterable[Pod], evicted: Mapping[str, int], now: int) -> 
     return sum(
         is_ready(pod)
         and not is_deleting(pod)
+        # The default makes this true of a pod that was never evicted.
         and now - evicted.get(pod.metadata.name, now - DELETION_TIMEOUT) >= DELETION_TIMEOUT
         for pod in pods
     )

@@ -49,8 +49,11 @@ def backend_pods(service: Service, pods: Iterable[Pod]) -> list[Pod]:
 def resolved_ports(service: Service, pod: Pod) -> set[tuple[str, int, str, str | None]]:
     """Return (name, number, protocol, appProtocol) for each Service port that the pod serves."""
     sidecars = [each for each in pod.spec.init_containers if each.restart_policy == "Always"]
-    listed = [port for each in (*pod.spec.containers, *sidecars) for port in each.ports]
-    numbers = {(port.name, port.protocol): port.container_port for port in reversed(listed)}
+    container_ports = [port for each in (*pod.spec.containers, *sidecars) for port in each.ports]
+    # Reversed, so that the first port of a name wins.
+    numbers = {
+        (port.name, port.protocol): port.container_port for port in reversed(container_ports)
+    }
     ports = set()
     for port in service.spec.ports:
         target = port.target_port or port.port
@@ -102,12 +105,12 @@ def managed_services(
         if is_deleting(service) or not has_managed_endpoints(service):
             continue
         namespace = plane.object("Namespace", service.metadata.namespace)
-        is_closed = namespace is not None and is_deleting(namespace)
-        if not is_closed and (controller, key_of(service)) not in asleep:
+        is_terminating = namespace is not None and is_deleting(namespace)
+        if not is_terminating and (controller, key_of(service)) not in asleep:
             yield service
 
 
 def has_only_placeholder_slice(service: Service, slices: Iterable[EndpointSlice]) -> bool:
     """Return whether the Service has one slice, of any owner, without endpoints or ports."""
-    managed = [each for each in slices if is_slice_of_service(each, service)]
-    return len(managed) == 1 and not managed[0].endpoints and not managed[0].ports
+    own_slices = [each for each in slices if is_slice_of_service(each, service)]
+    return len(own_slices) == 1 and not own_slices[0].endpoints and not own_slices[0].ports

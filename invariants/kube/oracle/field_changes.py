@@ -19,9 +19,11 @@ _QUANTITY_FIELDS = ("requests", "limits", "overhead", "sizeLimit", "divisor")
 
 @frozen
 class FieldRule:
-    """A rule in ``words``. ``allows(old, new)`` is asked only about values that differ.
+    """A rule on how an update may change one field.
 
-    The rule does not apply to a write for which ``exception(event)`` is true.
+    - ``words``: the rule as it follows the field's path in a message, such as "is immutable".
+    - ``allows(old, new)``: whether a change is allowed. It is called only for values that differ.
+    - ``exception(event)``: whether this write is exempt from the rule.
     """
 
     words: str
@@ -81,25 +83,28 @@ def get_api_field(value: Any, name: str) -> Any:
 
 
 def differ_only_in(old: Any, new: Any, *names: str) -> bool:
-    """Return whether two values of one type are equal apart from these fields."""
+    """Return whether two values of one type are equal apart from the fields ``names``."""
     others = {*_attribute_names_by_key(old.__class__), *old.rest, *new.rest}.difference(names)
     if all(get_api_field(old, name) == get_api_field(new, name) for name in others):
         return True
-    was, now = (
+    old_json, new_json = (
         to_normalized_json(old) or {},
         to_normalized_json(new) or {},
     )  # with defaults, which one of them may spell out
-    return all(was.get(name) == now.get(name) for name in others)
+    return all(old_json.get(name) == new_json.get(name) for name in others)
 
 
 def immutable_except(*names: str) -> FieldRule:
     """Return the rule that only these fields of a value may change."""
-    words = f"is immutable except for {', '.join(names)}"
-    return FieldRule(words, lambda old, new: differ_only_in(old, new, *names))
+    description = f"is immutable except for {', '.join(names)}"
+    return FieldRule(description, lambda old, new: differ_only_in(old, new, *names))
 
 
 def only_grows_rule(what: str, items: Callable[[Any], Any]) -> FieldRule:
-    """Return the rule that a value keeps all its ``items``."""
+    """Return the rule that an update removes none of the ``items(value)`` of a field.
+
+    ``what`` names one item in the message, such as "a container".
+    """
     return FieldRule(
         f"never loses {what}", lambda old, new: set(items(old or ())) <= set(items(new or ()))
     )
@@ -118,18 +123,29 @@ NEVER_INCREASES = FieldRule(
 
 
 def forbidden_changes(event: ApiEvent, rules: FieldRules) -> Iterator[str]:
-    """Yield a message for each rule that an update breaks. The rule named "" covers its parent."""
+    """Yield a message for each rule that an update breaks.
+
+    A rule under the key "" applies to the enclosing value as a whole.
+    """
     return _find_rule_violations(event, rules, event.before, event.obj, ())
 
 
 def _find_rule_violations(
-    event: ApiEvent, rules: FieldRules, was: Any, now: Any, parent: tuple[str, ...]
+    event: ApiEvent,
+    rules: FieldRules,
+    old_parent: Any,
+    new_parent: Any,
+    parent_path: tuple[str, ...],
 ) -> Iterator[str]:
     for name, rule in rules.items():
-        old, new = (get_api_field(was, name), get_api_field(now, name)) if name else (was, now)
+        old, new = (
+            (get_api_field(old_parent, name), get_api_field(new_parent, name))
+            if name
+            else (old_parent, new_parent)
+        )
         if old is new:
             continue
-        path = (*parent, name) if name else parent
+        path = (*parent_path, name) if name else parent_path
         if not isinstance(rule, FieldRule):
             yield from _find_rule_violations(event, rule, old, new, path)
         elif old != new and not rule.allows(old, new) and not rule.exception(event):
@@ -142,5 +158,5 @@ def _find_rule_violations(
 def _describe_change(old: Any, new: Any) -> str:
     if isinstance(old, dict) and isinstance(new, dict):
         return f"{', '.join(key for key in old | new if old.get(key) != new.get(key))} changed"
-    was, now = ("unset" if each is None else f"{each!s:.200}" for each in (old, new))
-    return f"it changed from {was} to {now}"
+    old_text, new_text = ("unset" if each is None else f"{each!s:.200}" for each in (old, new))
+    return f"it changed from {old_text} to {new_text}"

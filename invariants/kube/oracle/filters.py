@@ -92,7 +92,10 @@ def _lacks_resources(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Pl
 def affinity_term_selects(
     term: PodAffinityTerm, owner: Pod, other: Pod, known: NamespaceLabels
 ) -> bool:
-    """Return whether a pod affinity term of ``owner`` selects ``other``."""
+    """Return whether a pod affinity term of ``owner`` selects ``other``.
+
+    ``known`` holds the labels of the namespaces.
+    """
     namespace, raw_selector = other.metadata.namespace, term.rest.get("namespaceSelector")
     namespace_selector = None if raw_selector is None else decode(LabelSelector, thaw(raw_selector))
     namespaces = term.namespaces or (
@@ -106,6 +109,7 @@ def affinity_term_selects(
 
 
 def is_same_topology_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
+    """Return whether both nodes have the same value for the term's topologyKey."""
     value = node.metadata.labels.get(term.topology_key)
     return (
         value is not None
@@ -115,14 +119,16 @@ def is_same_topology_domain(term: PodAffinityTerm, node: Node, other: Node | Non
 
 
 def _violates_anti_affinity(
-    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, known: NamespaceLabels
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, namespaces: NamespaceLabels
 ) -> bool:
     """Return whether required anti-affinity of this pod or of a placed pod rules out the node."""
     own_terms = () if pod.spec.affinity is None else pod.spec.affinity.pod_anti
     for other, name in placed:
         other_terms = () if other.spec.affinity is None else other.spec.affinity.pod_anti
-        terms = [term for term in own_terms if affinity_term_selects(term, pod, other, known)]
-        terms += [term for term in other_terms if affinity_term_selects(term, other, pod, known)]
+        terms = [term for term in own_terms if affinity_term_selects(term, pod, other, namespaces)]
+        terms += [
+            term for term in other_terms if affinity_term_selects(term, other, pod, namespaces)
+        ]
         if any(is_same_topology_domain(term, node, nodes.get(name)) for term in terms):
             return True
     return False
@@ -133,7 +139,8 @@ def violates_pod_affinity(
 ) -> bool:
     """Return whether required pod affinity rules out the node.
 
-    The first pod of a group that has affinity to itself needs no matching pod.
+    The first pod of a group that has affinity to itself needs no matching pod. ``known`` holds the
+    labels of the namespaces.
     """
     terms = () if pod.spec.affinity is None else pod.spec.affinity.pod
     if not terms:
@@ -141,9 +148,9 @@ def violates_pod_affinity(
     if any(term.topology_key not in node.metadata.labels for term in terms):
         return True
     matching_nodes = [
-        nodes[on]
-        for other, on in placed
-        if on in nodes and all(affinity_term_selects(t, pod, other, known) for t in terms)
+        nodes[node_name]
+        for other, node_name in placed
+        if node_name in nodes and all(affinity_term_selects(t, pod, other, known) for t in terms)
     ]
     if all(
         any(is_same_topology_domain(term, node, matching) for matching in matching_nodes)
@@ -184,18 +191,20 @@ def _violates_topology_spread(
         if all(s.topology_key in each.metadata.labels for s in spreads)
     ]
     for spread in spreads:
-        here = node.metadata.labels.get(spread.topology_key)
-        if here is None:
+        node_domain = node.metadata.labels.get(spread.topology_key)
+        if node_domain is None:
             return True
         domains = {
             each.metadata.name: each.metadata.labels.get(spread.topology_key)
             for each in eligible
             if is_eligible_for_spread(spread, group, each)
         }
-        matches = dict.fromkeys(domains.values(), 0)
+        pod_counts = dict.fromkeys(domains.values(), 0)
         if whole_domains:
-            every = {name: e.metadata.labels.get(spread.topology_key) for name, e in nodes.items()}
-            domains = {name: domain for name, domain in every.items() if domain in matches}
+            all_domains = {
+                name: e.metadata.labels.get(spread.topology_key) for name, e in nodes.items()
+            }
+            domains = {name: domain for name, domain in all_domains.items() if domain in pod_counts}
         for other, name in placed:
             labels, namespace = other.metadata.labels, other.metadata.namespace
             if (
@@ -203,11 +212,11 @@ def _violates_topology_spread(
                 and is_active(other)
                 and counts_for_spread(spread, namespace, labels, group)
             ):
-                matches[domains[name]] += 1
-        lacks_domains = spread.min_domains is not None and len(matches) < spread.min_domains
-        least = 0 if lacks_domains else min(matches.values(), default=0)
-        itself = counts_for_spread(spread, meta.namespace, meta.labels, group)
-        if matches.get(here, 0) + itself - least > spread.max_skew:
+                pod_counts[domains[name]] += 1
+        lacks_domains = spread.min_domains is not None and len(pod_counts) < spread.min_domains
+        min_count = 0 if lacks_domains else min(pod_counts.values(), default=0)
+        self_match = counts_for_spread(spread, meta.namespace, meta.labels, group)
+        if pod_counts.get(node_domain, 0) + self_match - min_count > spread.max_skew:
             return True
     return False
 
@@ -224,3 +233,4 @@ _FILTERS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], PlacedPods],
     (INSUFFICIENT_RESOURCES, _lacks_resources),
     ("node(s) didn't have free ports for the requested pod ports", _has_host_port_conflict),
 )
+"""Pairs of a reason and a function that returns whether it rules out a node."""

@@ -1,7 +1,11 @@
-"""The causes of the anomalies in which a controller is sent an event, but leaves its work undone.
+"""The causes of the anomalies in which a controller gets an event but leaves work undone.
 
-``missed_wakeups`` folds them in. Each cause is a mark ``("ANOMALY PROCESS", key)``. While the mark
-lasts, ``(PROCESS, key)`` excuses the key in the ordinary invariants.
+An anomaly is a known defect of real Kubernetes. ``wavetank defects F20`` describes the one with
+that ID.
+
+The ghost variable ``missed_wakeups`` records each cause as a *mark*, such as ``("F20
+disruption-controller", key)``. While the mark lasts, the set also holds ``("disruption-controller",
+key)``, which exempts that work queue key from the ordinary invariants.
 
 Sources: the event handlers in ``disruption.go``, ``job_controller.go``, ``daemon_controller.go``
 and ``graph_builder.go``; ``StaleSlices`` and ``podEndpointsChanged`` in ``endpointslice/util``.
@@ -44,16 +48,24 @@ from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.semantic_types import ProcessName
 
 MissedKeys = frozenset[tuple[str, str]]
-"""Pairs of a controller, or of a mark's first part, and a work queue key."""
+"""The work queue keys that controllers may never sync, as (controller, key).
+
+The set also holds marks, whose first item is an anomaly ID and a process name.
+"""
 
 StallCauseChanges = Iterator[tuple[str, str, bool]]
-"""An anomaly, a work queue key, and whether its cause begins or ends."""
+"""Triples (anomaly ID, work queue key, True if the cause begins or False if it ends)."""
 
 _ANOMALIES_ENDED_BY_RESTART = ("I21", "J20")
+"""The anomalies whose cause is in a controller's memory, which a restart clears.
+
+I21: the garbage collector waits for a dependent that was replaced. J20: the EndpointSlice
+controller stops updating a Service whose slice was relabelled.
+"""
 
 
 def keys_stalled_by(anomaly: str, keys: MissedKeys) -> set[str]:
-    """Return the work queue keys for which the cause of this anomaly lasts."""
+    """Return the work queue keys that currently have a mark for this anomaly ID."""
     return {key for name, key in keys if name.startswith(f"{anomaly} ")}
 
 
@@ -63,6 +75,7 @@ def initial_stall_marks(plane: ControlPlane) -> MissedKeys:
     for name in (each for each in plane.names if each.startswith(DISRUPTION_CONTROLLER)):
         for pod in plane.objects("Pod"):
             event = WatchEvent("ADDED", pod.kind, key_of(pod), pod)
+            # Apply only the causes that begin.
             keys = _apply_stall_changes(
                 keys, name, (e for e in _budget_stall_causes(plane, name, event) if e[2])
             )
@@ -72,16 +85,19 @@ def initial_stall_marks(plane: ControlPlane) -> MissedKeys:
 def with_ignored_events(
     keys: MissedKeys, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
 ) -> MissedKeys:
-    """Return the keys with the marks that these events, or this failed request, begin or end."""
-    name, role = seen.process, component_name_of(seen.process)
+    """Return ``keys`` with marks added or removed for the observation ``seen``.
+
+    That is either a delivery of watch events or the response to a failed request.
+    """
+    name, component = seen.process, component_name_of(seen.process)
     if isinstance(seen, Answered):
-        is_retried = role == DAEMON_SET_CONTROLLER
+        is_retried = component == DAEMON_SET_CONTROLLER
         return (
             _apply_stall_changes(keys, name, _surge_pod_stall_causes(after, name, None))
             if is_retried
             else keys
         )
-    if role not in _STALL_CAUSES_BY_CONTROLLER:
+    if component not in _STALL_CAUSES_BY_CONTROLLER:
         return keys
     if keys and not is_process_up(before, name):
         ended = [
@@ -90,7 +106,7 @@ def with_ignored_events(
         keys = _apply_stall_changes(keys, name, iter(ended))
     for event in seen.events:
         keys = _apply_stall_changes(
-            keys, name, _STALL_CAUSES_BY_CONTROLLER[role](after, name, event)
+            keys, name, _STALL_CAUSES_BY_CONTROLLER[component](after, name, event)
         )
     return keys
 
@@ -106,7 +122,8 @@ def _apply_stall_changes(
             keys -= {mark, (name, key), (component_name_of(name), key)}
     if not keys:
         return keys
-    marked = ((ProcessName(first.partition(" ")[2]), key) for first, key in keys if " " in first)
+    # Only a mark has a space. Exempt its key under both the process and its component.
+    marked = ((ProcessName(label.partition(" ")[2]), key) for label, key in keys if " " in label)
     excused = {
         (each, key) for process, key in marked for each in (process, component_name_of(process))
     }
@@ -114,7 +131,11 @@ def _apply_stall_changes(
 
 
 def _budget_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
-    """A pod leaves a budget (F20), or changes while several budgets select it (F21)."""
+    """Track the causes of a stale PodDisruptionBudget status.
+
+    A pod is relabelled out of a budget (anomaly F20), or changes while several budgets select it
+    (anomaly F21).
+    """
     selecting = [event.key] if event.kind == "PodDisruptionBudget" else []
     budgets = delivered_objects(plane, name, "PodDisruptionBudget") if event.kind == "Pod" else ()
     is_relabelled = event.old is not None and event.old.metadata.labels != event.obj.metadata.labels
@@ -130,7 +151,7 @@ def _budget_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> S
 
 
 def _slice_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
-    """A slice's labels no longer name its Service or its controller (J20)."""
+    """Track slices whose labels stop naming their Service or controller (anomaly J20)."""
     service = event.kind == "EndpointSlice" and event.old and managing_service_key(event.old)
     if service and service != managing_service_key(event.obj):
         yield "J20", service, True
@@ -138,19 +159,25 @@ def _slice_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> St
 
 
 def _endpoints_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
-    """A Service's pod becomes terminal, with no change to its readiness or address (J23)."""
+    """Track pods that become terminal with unchanged readiness and IP (anomaly J23).
+
+    Such a pod stays in its Service's endpoints.
+    """
     pod, old = event.obj, event.old
     if event.kind == "Service":
         yield "J23", event.key, False
     elif event.kind == "Pod" and old is not None and is_terminal(pod) and not is_deleting(pod):
-        is_same = (is_ready(old), old.status.pod_ip) == (is_ready(pod), pod.status.pod_ip)
-        for service in delivered_objects(plane, name, "Service") if is_same else ():
+        looks_unchanged = (is_ready(old), old.status.pod_ip) == (is_ready(pod), pod.status.pod_ip)
+        for service in delivered_objects(plane, name, "Service") if looks_unchanged else ():
             if backend_pods(service, (old,)):
                 yield "J23", key_of(service), True
 
 
 def _gc_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
-    """A relist hides the removal of a blocking dependent behind its successor (I21)."""
+    """Track blocking dependents that are replaced by an object of their name (anomaly I21).
+
+    A relist reports that as an update, so the garbage collector misses the deletion.
+    """
     old = event.old
     if event.type == "DELETED":
         yield "I21", f"{event.kind} {event.key}", False
@@ -162,7 +189,10 @@ def _gc_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> Stall
 
 
 def _job_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
-    """A Job is delivered as finished before one of its pods is delivered as tracked (T21)."""
+    """Track Jobs that the controller sees finish before it sees one of their pods.
+
+    Such a pod keeps its tracking finalizer (anomaly T21).
+    """
     obj, old = event.obj, event.old
     if event.kind == "Job":
         if event.type != "ADDED":
@@ -185,18 +215,18 @@ def _surge_pod_stall_causes(
     if event is not None and event.kind not in ("DaemonSet", "Pod"):
         return
     for owner in delivered_objects(plane, name, "DaemonSet"):
-        seconds, key = owner.spec.min_ready_seconds, key_of(owner)
+        min_ready, key = owner.spec.min_ready_seconds, key_of(owner)
         if event and event.obj is not owner and not is_controlled_by(event.obj, owner):
             continue
-        pods = delivered_objects(plane, name, "Pod") if seconds else ()
+        pods = delivered_objects(plane, name, "Pod") if min_ready else ()
         pods = [pod for pod in pods if is_controlled_by(pod, owner)]
-        earliest = process_clock(plane, name) - seconds
+        earliest = process_clock(plane, name) - min_ready
         waiting = [e for e in ready_surge_pods(pods) if (e.status.ready_since or 0) >= earliest]
         if event and not waiting:
             yield "D20", key, False
         for pod in waiting:
             is_listed = event is not None and event.old is None and event.obj is pod
-            if event is None or is_listed or has_earlier_min_ready_timer(pod, pods, seconds):
+            if event is None or is_listed or has_earlier_min_ready_timer(pod, pods, min_ready):
                 yield "D20", key, True
 
 

@@ -68,12 +68,12 @@ def is_owned_by_cron_job(job: Job) -> bool:
 
 def parse_indexes(text: str | None) -> set[int]:
     """Return the completion indexes in a list such as ``0,2-4``."""
-    found: set[int] = set()
+    indexes: set[int] = set()
     for part in (text or "").split(",") if text else ():
         first, _, last = part.partition("-")
         if first.isdecimal() and (last or first).isdecimal():
-            found.update(range(int(first), int(last or first) + 1))
-    return found
+            indexes.update(range(int(first), int(last or first) + 1))
+    return indexes
 
 
 def completion_index(pod: Pod) -> int:
@@ -150,6 +150,7 @@ def finish_time(pod: Pod) -> int:
 
 def backoff_seconds(failures: int) -> int:
     """Return the delay after this number of consecutive failures: 10 s, 20 s, 40 s and so on."""
+    # Ten doublings already exceed MAX_BACKOFF.
     return min(MAX_BACKOFF, INITIAL_BACKOFF << min(failures - 1, 10)) if failures > 0 else 0
 
 

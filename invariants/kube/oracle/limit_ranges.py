@@ -32,18 +32,29 @@ def apply_limit_ranges(plane: ControlPlane, spec: PodSpec, namespace: str) -> Po
                 _with_default_resources(each, item) for each in spec.init_containers
             ),
         )
-    bare = evolve(spec, overhead=FrozenMap())
+    without_overhead = evolve(spec, overhead=FrozenMap())
+    # The (requests, limits) that each type of LimitRange item constrains.
     sizes: dict[str, list[tuple[ResourceAmounts, ResourceAmounts]]] = {
         "Container": [(c.requests, c.limits) for c in (*spec.init_containers, *spec.containers)],
-        "Pod": [(pod_resource_totals(bare, "requests"), pod_resource_totals(bare, "limits"))],
+        "Pod": [
+            (
+                pod_resource_totals(without_overhead, "requests"),
+                pod_resource_totals(without_overhead, "limits"),
+            )
+        ],
     }
-    ordered = list(sizes["Container"])
+    # Pairs (low, high) in which low must not exceed high: a container's requests and limits, and
+    # then container limits and summed requests against those of the pod level.
+    bounded_pairs = list(sizes["Container"])
     if spec.resources is not None:
-        ordered += [(limits, spec.resources.limits) for _, limits in sizes["Container"]]
-        ordered += [
-            (pod_resource_totals(evolve(bare, resources=None), "requests"), sizes["Pod"][0][0])
+        bounded_pairs += [(limits, spec.resources.limits) for _, limits in sizes["Container"]]
+        bounded_pairs += [
+            (
+                pod_resource_totals(evolve(without_overhead, resources=None), "requests"),
+                sizes["Pod"][0][0],
+            )
         ]
-    if any(low[name] > high.get(name, low[name]) for low, high in ordered for name in low):
+    if any(low[name] > high.get(name, low[name]) for low, high in bounded_pairs for name in low):
         return None
     fits = all(
         _is_within_bounds(item, *size) for item in items for size in sizes.get(item["type"], ())
@@ -69,12 +80,14 @@ def _with_default_resources(container: Container, item: LimitRangeItem) -> Conta
 def _is_within_bounds(
     item: LimitRangeItem, requests: ResourceAmounts, limits: ResourceAmounts
 ) -> bool:
-    for name, least in _parse_item_amounts(item, "min").items():
-        if min(requests.get(name, -1), limits.get(name, least)) < least:
+    for name, minimum in _parse_item_amounts(item, "min").items():
+        # A missing request violates a minimum. A missing limit does not.
+        if min(requests.get(name, -1), limits.get(name, minimum)) < minimum:
             return False
-    for name, most in _parse_item_amounts(item, "max").items():
-        if name not in limits or max(limits[name], requests.get(name, 0)) > most:
+    for name, maximum in _parse_item_amounts(item, "max").items():
+        if name not in limits or max(limits[name], requests.get(name, 0)) > maximum:
             return False
+    # limit / request must not exceed the ratio, which is parsed in thousandths.
     return all(
         0 < 1000 * limits.get(name, 0) <= parse_quantity(str(ratio), 1000) * requests.get(name, 0)
         for name, ratio in (item.get("maxLimitRequestRatio") or {}).items()

@@ -3,6 +3,10 @@
 A controller that misses one waits for a resync, which comes hours later. Invariants exempt the
 affected objects.
 
+A ghost variable is a record of the run's past. Its function gets the previous value, the state
+before a step, one observation of the step (``seen``) and the state after it, and returns the new
+value.
+
 Sources: client-go's reflector (a relist reports only differences), and deployment_controller.go (it
 handles no pod event except deletion).
 """
@@ -94,23 +98,24 @@ def missed_wakeups(
         ):
             return keys
         return _track_restored_owners(keys, after, seen).union(
-            _owners_of_unobserved_losses(after, seen)
+            _owners_of_uncached_lost_dependents(after, seen)
         )
     return with_ignored_events(_update_missed_keys(keys, seen, after), before, seen, after)
 
 
-def _update_missed_keys(keys: MissedKeys, seen: Notified, after: ControlPlane) -> MissedKeys:
-    if seen.process in GARBAGE_COLLECTORS:
-        return keys.union(_dependents_of_replaced_owners(after, seen))
-    for event in seen.events:
+def _update_missed_keys(keys: MissedKeys, delivery: Notified, after: ControlPlane) -> MissedKeys:
+    """Remove the keys that these events enqueue, and add those that they fail to enqueue."""
+    if delivery.process in GARBAGE_COLLECTORS:
+        return keys.union(_dependents_of_replaced_owners(after, delivery))
+    for event in delivery.events:
         if keys:
             keys = keys.difference(
-                (seen.process, key) for key in keys_to_sync_after(seen.process, event)
+                (delivery.process, key) for key in keys_to_sync_after(delivery.process, event)
             )
         if event.old is not None and event.old.metadata.uid != event.obj.metadata.uid:
-            keys = keys.union(_owners_missing_an_orphan(after, seen.process, event))
-    if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
-        return keys.union(_unblocked_recreate_rollouts(after, seen))
+            keys = keys.union(_owners_missing_an_orphan(after, delivery.process, event))
+    if delivery.process == DEPLOYMENT_CONTROLLER and delivery.stream == "Pod":
+        return keys.union(_unblocked_recreate_rollouts(after, delivery))
     return keys
 
 
@@ -132,46 +137,51 @@ def keys_to_sync_after(controller: str, event: WatchEvent) -> Iterator[str]:
                 yield f"{namespace}/{owner.name}"
 
 
-def _track_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent) -> MissedKeys:
+def _track_restored_owners(keys: MissedKeys, plane: ControlPlane, write: ApiEvent) -> MissedKeys:
     """Track an object whose ownerReferences change back to those that a collector has cached.
 
     After a relist, the collector finds no difference (``graph_builder.go``), although it may have
     removed these references in between. The next change to them ends that.
     """
-    references = seen.obj.metadata.owner_references
-    if seen.verb == "updated" and references == seen.before.metadata.owner_references:
+    references = write.obj.metadata.owner_references
+    if write.verb == "updated" and references == write.before.metadata.owner_references:
         return keys
     for name in GARBAGE_COLLECTORS:
-        if is_watching_stream(plane, name, seen.kind):
-            key = {(name, f"{seen.kind} {seen.key}")}
-            shown = last_delivered(plane, name, seen.kind, seen.key)
-            is_same = shown is not None and shown.metadata.owner_references == references
-            keys = keys | key if is_same and references and seen.verb == "updated" else keys - key
+        if is_watching_stream(plane, name, write.kind):
+            entry = {(name, f"{write.kind} {write.key}")}
+            cached = last_delivered(plane, name, write.kind, write.key)
+            is_same = cached is not None and cached.metadata.owner_references == references
+            keys = (
+                keys | entry if is_same and references and write.verb == "updated" else keys - entry
+            )
     return keys
 
 
 def _dependents_of_replaced_owners(
-    plane: ControlPlane, seen: Notified
+    plane: ControlPlane, delivery: Notified
 ) -> Iterator[tuple[str, str]]:
     """Yield the dependents of each owner whose deletion a relist hid (anomaly I7)."""
-    for uid in replaced_uids(seen):
+    for uid in replaced_uids(delivery):
         for obj in all_objects(plane):
             if any(each.uid == uid for each in obj.metadata.owner_references):
-                yield seen.process, f"{obj.kind} {key_of(obj)}"
+                yield delivery.process, f"{obj.kind} {key_of(obj)}"
 
 
-def _keys_deleted_unobserved(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
-    """Yield the key for an object without an owner that is deleted before its controller saw it."""
-    namespace = seen.obj.metadata.namespace
-    if seen.kind == "ServiceAccount":
+def _keys_deleted_unobserved(plane: ControlPlane, write: ApiEvent) -> Iterator[tuple[str, str]]:
+    """Yield (controller, key) for a deleted object that the controller never cached.
+
+    This covers ServiceAccounts and Endpoints, which have no owner.
+    """
+    namespace = write.obj.metadata.namespace
+    if write.kind == "ServiceAccount":
         controller, key = SERVICE_ACCOUNT_CONTROLLER, namespace
-    elif seen.kind == "Endpoints":
-        controller, key = ENDPOINTS_CONTROLLER, seen.key
+    elif write.kind == "Endpoints":
+        controller, key = ENDPOINTS_CONTROLLER, write.key
     else:
         return
-    shown = last_delivered(plane, controller, seen.kind, seen.key)
-    if is_watching_stream(plane, controller, seen.kind) and (
-        shown is None or shown.metadata.uid != seen.uid
+    cached = last_delivered(plane, controller, write.kind, write.key)
+    if is_watching_stream(plane, controller, write.kind) and (
+        cached is None or cached.metadata.uid != write.uid
     ):
         yield controller, key
 
@@ -189,47 +199,55 @@ _ADOPTING_CONTROLLERS = {
 _NO_EXPECTATIONS_CONTROLLERS = (DEPLOYMENT_CONTROLLER, STATEFUL_SET_CONTROLLER)
 
 
-def _owners_of_unobserved_losses(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _owners_of_uncached_lost_dependents(
+    plane: ControlPlane, write: ApiEvent
+) -> Iterator[tuple[str, str]]:
     """Yield an owner whose dependent is deleted or released before its cache showed it as owned.
 
     A relist then reports nothing, or an object that the owner never had. For a controller that
     expects a creation, see ``stalls.py``.
     """
-    owner = controller_of(seen.before or seen.obj)
-    controller = owner and _ADOPTING_CONTROLLERS.get((owner.kind, seen.kind))
-    if not owner or not controller or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
+    owner = controller_of(write.before or write.obj)
+    controller = owner and _ADOPTING_CONTROLLERS.get((owner.kind, write.kind))
+    if (
+        not owner
+        or not controller
+        or (write.verb != "deleted" and controller_of(write.obj) == owner)
+    ):
         return
-    if not is_watching_stream(plane, controller, seen.kind):
+    if not is_watching_stream(plane, controller, write.kind):
         return
-    shown = last_delivered(plane, controller, seen.kind, seen.key)
-    if shown is None or shown.metadata.uid != seen.uid:
+    cached = last_delivered(plane, controller, write.kind, write.key)
+    if cached is None or cached.metadata.uid != write.uid:
         is_missed = controller in _NO_EXPECTATIONS_CONTROLLERS
     else:
-        is_missed = not has_controller_uid(shown, owner.uid)
+        is_missed = not has_controller_uid(cached, owner.uid)
     if is_missed:
-        yield controller, f"{seen.obj.metadata.namespace}/{owner.name}"
+        yield controller, f"{write.obj.metadata.namespace}/{owner.name}"
 
 
-def _terminating_namespace_keys(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _terminating_namespace_keys(plane: ControlPlane, write: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the terminating namespace of a new object. Its controller does not watch contents."""
-    namespace = plane.object("Namespace", seen.obj.metadata.namespace)
+    namespace = plane.object("Namespace", write.obj.metadata.namespace)
     if namespace is not None and is_deleting(namespace):
         yield NAMESPACE_CONTROLLER, namespace.metadata.name
 
 
-def _services_of_lost_slices(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _services_of_lost_slices(plane: ControlPlane, write: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the Service of a slice that is deleted or relabelled before its controller saw it."""
-    service = seen.before and managing_service_key(seen.before)
-    is_lost = seen.verb == "deleted" or managing_service_key(seen.obj) != service
-    if service and is_lost and is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, seen.kind):
-        shown = last_delivered(plane, ENDPOINT_SLICE_CONTROLLER, seen.kind, seen.key)
-        if shown is None or managing_service_key(shown) != service:
+    service = write.before and managing_service_key(write.before)
+    is_lost = write.verb == "deleted" or managing_service_key(write.obj) != service
+    if service and is_lost and is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, write.kind):
+        cached = last_delivered(plane, ENDPOINT_SLICE_CONTROLLER, write.kind, write.key)
+        if cached is None or managing_service_key(cached) != service:
             yield ENDPOINT_SLICE_CONTROLLER, service
 
 
-def _unblocked_recreate_rollouts(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
+def _unblocked_recreate_rollouts(
+    plane: ControlPlane, delivery: Notified
+) -> Iterator[tuple[str, str]]:
     """Yield each Recreate Deployment whose old pod terminated or was released but still exists."""
-    for event in seen.events:
+    for event in delivery.events:
         if event.type != "MODIFIED" or is_terminal(event.old):
             continue
         if is_terminal(event.obj) or controller_of(event.obj) is None:
@@ -256,6 +274,7 @@ def _owners_missing_an_orphan(
 
 
 def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
+    """Return the stored Deployment or ReplicaSet that controls the object, or None."""
     owner = controller_of(obj)
     if owner is None or owner.kind not in ("Deployment", "ReplicaSet"):
         return None
@@ -276,15 +295,15 @@ def pods_restartable_from_stale_status(
         if name.startswith(KUBELET_PREFIX):
             uids |= {f"{name} starting"}
             uids |= {f"{name} rebooted"} if was_fault_injected(after, "crash node") else set()
-    found: set[str] = set()
+    affected: set[str] = set()
     for mark in uids:
         kubelet, _, state = mark.partition(" ")
         if state == "starting":
-            found.update(_pods_behind_stale_list(after, kubelet))
+            affected.update(_pods_behind_stale_list(after, kubelet))
             uids = uids - {mark} if awaited_requests(after, kubelet) else uids
         elif state == "rebooted" and before.store is not after.store:
-            found.update(_undelivered_terminal_pods(after, kubelet))
-    return uids if found <= uids else uids | found
+            affected.update(_undelivered_terminal_pods(after, kubelet))
+    return uids if affected <= uids else uids | affected
 
 
 def _stored_and_delivered_pods(
@@ -294,13 +313,17 @@ def _stored_and_delivered_pods(
     node = kubelet.removeprefix(KUBELET_PREFIX)
     for pod in plane.objects(Pod.kind):
         if pod.spec.node_name == node:
-            sent = last_delivered(plane, kubelet, f"{Pod.kind}@{node}", key_of(pod))
-            yield pod, sent if sent and sent.metadata.uid == pod.metadata.uid else None
+            delivered = last_delivered(plane, kubelet, f"{Pod.kind}@{node}", key_of(pod))
+            yield (
+                pod,
+                delivered if delivered and delivered.metadata.uid == pod.metadata.uid else None,
+            )
 
 
 def _undelivered_terminal_pods(plane: ControlPlane, kubelet: str) -> Iterator[str]:
-    for pod, sent in _stored_and_delivered_pods(plane, kubelet):
-        if sent is not None and is_terminal(pod) and not is_terminal(sent):
+    """Yield the UIDs of terminal pods that the kubelet last saw as not terminal."""
+    for pod, delivered in _stored_and_delivered_pods(plane, kubelet):
+        if delivered is not None and is_terminal(pod) and not is_terminal(delivered):
             yield pod.metadata.uid
 
 
@@ -311,7 +334,8 @@ def _pods_behind_stale_list(plane: ControlPlane, kubelet: str) -> Iterator[str]:
     none left, or be rejected: ``HandlePodAdditions`` skips admission only for terminal pods.
     """
     yield from _undelivered_terminal_pods(plane, kubelet)
-    for pod, sent in _stored_and_delivered_pods(plane, kubelet):
+    for pod, delivered in _stored_and_delivered_pods(plane, kubelet):
         has_started = pod.status.start_time is not None
-        if has_started if sent is None else is_deleting(pod) and is_active(sent):
+        # Either the list omits a started pod, or it shows a terminating pod as active.
+        if has_started if delivered is None else is_deleting(pod) and is_active(delivered):
             yield pod.metadata.uid

@@ -67,7 +67,7 @@ REACTIVE_CONTROLLERS = frozenset(
 )
 """The built-in controllers that become idle unless something else writes."""
 
-OTHER_CONTROLLERS = frozenset(
+NON_REACTIVE_CONTROLLERS = frozenset(
     {
         "address-repair",
         "claim-garbage-collector",
@@ -95,7 +95,10 @@ MAX_DAEMON_SET_NAME_LENGTH = 242
 
 def is_built_in_process(process: str) -> bool:
     """Return whether a process is part of Kubernetes, not a user or a user's controller."""
+    # A standby replica has the component's name followed by a suffix that starts with #.
     name = process.partition("#")[0]
     return (
-        name in REACTIVE_CONTROLLERS or name in OTHER_CONTROLLERS or name.startswith(KUBELET_PREFIX)
+        name in REACTIVE_CONTROLLERS
+        or name in NON_REACTIVE_CONTROLLERS
+        or name.startswith(KUBELET_PREFIX)
     )

@@ -21,8 +21,8 @@ def desired_state(data: Any) -> Any:
         return [desired_state(item) for item in data]
     if not isinstance(data, dict):
         return data
-    left_out = ("metadata", "status", "apiVersion", "kind", *ALLOCATED_FIELDS)
-    return {name: desired_state(item) for name, item in data.items() if name not in left_out}
+    omitted = ("metadata", "status", "apiVersion", "kind", *ALLOCATED_FIELDS)
+    return {name: desired_state(item) for name, item in data.items() if name not in omitted}
 
 
 def mask_differences(one: Any, other: Any) -> Any:
@@ -40,8 +40,8 @@ def describe_differences(expected: Any, found: Any, path: str = "") -> Iterator[
         return
     if isinstance(expected, dict) and isinstance(found, dict):
         for name in sorted({*expected, *found}):
-            inner = f"{path}.{name}" if path else name
-            yield from describe_differences(expected.get(name), found.get(name), inner)
+            field_path = f"{path}.{name}" if path else name
+            yield from describe_differences(expected.get(name), found.get(name), field_path)
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         for position, (expected_item, found_item) in enumerate(zip(expected, found, strict=True)):
             yield from describe_differences(expected_item, found_item, f"{path}[{position}]")

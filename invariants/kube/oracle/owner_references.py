@@ -52,12 +52,12 @@ def lacks_crd(owner: OwnerReference, objects: Iterable[Any]) -> bool:
 def is_owner_kind_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
     """Return whether the owner's kind is among these. A custom kind is written ``Kind.group``."""
     group = owner.api_version.rpartition("/")[0]
-    row = KINDS.get(owner.kind)
+    kind_info = KINDS.get(owner.kind)
     if (
-        row
+        kind_info
         and group
-        and group == row.group
-        and owner.api_version not in (row.api_version, *row.served)
+        and group == kind_info.group
+        and owner.api_version not in (kind_info.api_version, *kind_info.served)
     ):
         return False  # no server has that version
     return f"{owner.kind}.{group}" in kinds or (owner.kind in kinds and not is_custom_owner(owner))

@@ -19,9 +19,10 @@ from wavetank.model.client.view import View
 
 
 def is_controlled_by(obj: Any, owner: Any) -> bool:
-    """Return whether the object's controller reference has the owner's UID, in its namespace.
+    """Return whether the object's controller reference has the owner's UID.
 
-    That of a pod must have its kind and name too.
+    A namespaced owner must be in the object's namespace. A pod's reference must also have the
+    owner's kind and name.
     """
     reference, meta = controller_of(obj), owner.metadata
     if reference is None or reference.uid != meta.uid:

@@ -81,7 +81,10 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
 
 
 def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
-    """Return whether such a pod has its images, volumes and configuration, and a permitted user."""
+    """Return whether the kubelet can create the containers of a pod with this spec.
+
+    Its images, volumes, ConfigMaps and Secrets must be available, and it must satisfy runAsNonRoot.
+    """
     containers, missing = (*spec.init_containers, *spec.containers), plane.config.missing_images
     if any(violates_run_as_non_root(spec, each) or each.image in missing for each in containers):
         return False
@@ -93,7 +96,7 @@ def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) ->
 
 
 def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
-    """Return whether the container is to run as root, and must not."""
+    """Return whether the container has runAsUser 0 although runAsNonRoot is set."""
     context = {
         **nested_object(spec.rest, "securityContext"),
         **nested_object(container.rest, "securityContext"),
@@ -110,12 +113,20 @@ def _has_too_long_probe_delay(container: Container) -> bool:
 
 
 def required_readiness_gates(spec: PodSpec, granted: tuple[str, ...]) -> set[str]:
-    """Return the readiness gates that must become True before such a pod is ready."""
+    """Return the readiness gates that must become True before such a pod is ready.
+
+    ``granted`` lists what the configuration assumes to be satisfied, such as "ReadinessGate NAME".
+    """
     gates = (each["conditionType"] for each in spec.rest.get("readinessGates") or ())
     return {each for each in gates if f"ReadinessGate {each}" not in granted}
 
 
 def _container_stays_healthy(config: KubeConfig, container: Container) -> bool:
+    """Return whether the image's configured behaviour lets the container pass its probes.
+
+    It must open its ports before its startup probe, or else its liveness probe, restarts it. A
+    container that hangs, exits, leaks, binds ports or has a set memory use counts as unhealthy.
+    """
     behaviour = config.behaviours.get(container.image)
     if behaviour is None:
         return True
@@ -135,13 +146,13 @@ def _container_stays_healthy(config: KubeConfig, container: Container) -> bool:
     if startup is not None:
         if not _probe_succeeds(container, startup, behaviour.ports, behaviour.answers_in):
             return False
-        tolerated = startup.get("periodSeconds", 10) * (startup.get("failureThreshold", 3) - 1)
-        return bool(behaviour.opens_after < startup.get("initialDelaySeconds", 0) + tolerated)
+        retry_seconds = startup.get("periodSeconds", 10) * (startup.get("failureThreshold", 3) - 1)
+        return bool(behaviour.opens_after < startup.get("initialDelaySeconds", 0) + retry_seconds)
     liveness = container.liveness_probe
     if liveness is None:
         return True
-    tolerated = liveness.period_seconds * (liveness.failure_threshold - 1)
-    return behaviour.opens_after < liveness.initial_delay_seconds + tolerated
+    retry_seconds = liveness.period_seconds * (liveness.failure_threshold - 1)
+    return behaviour.opens_after < liveness.initial_delay_seconds + retry_seconds
 
 
 def _probe_succeeds(
@@ -165,9 +176,10 @@ _runs_volume_controllers = runs_controllers(BINDER_CONTROLLER, ATTACH_CONTROLLER
 
 
 def _can_get_volume(plane: ControlPlane, namespace: str, volume: Mapping[str, Any]) -> bool:
-    """Return False for an unbound claim once a user has deleted any StorageClass.
+    """Return whether a pod can expect to get this volume.
 
-    Also return False for any claim if a controller that binds or attaches volumes is not running.
+    That is false for an unbound claim once a user has deleted any StorageClass, and for any claim
+    if a controller that binds or attaches volumes is not running.
     """
     source = volume.get("persistentVolumeClaim")
     if source and has_volume_binder(plane) and not _runs_volume_controllers(plane):

@@ -1,5 +1,9 @@
 """The Pod Security Standards, restated as a verdict without messages.
 
+A *control* is one named check of the standards. Each ``_..._controls`` function yields (control,
+value), where a true value means that the pod fails it. ``version`` is a minor version of
+Kubernetes, such as 27 for 1.27.
+
 Source: Kubernetes documentation (Pod Security Standards). The model's checks are not called.
 """
 
@@ -27,6 +31,7 @@ _ALLOWED_SYSCTLS = {
     29: "tcp_keepalive_time tcp_fin_timeout tcp_keepalive_intvl tcp_keepalive_probes",
     32: "tcp_rmem tcp_wmem",
 }
+"""The safe sysctls without their prefixes, by the minor version that first allows them."""
 
 
 def _value_at_path(data: Any, *path: str) -> Any:
@@ -39,14 +44,16 @@ def failed_controls(
     labels: Mapping[str, str], spec: PodSpec, annotations: Mapping[str, str], release: str
 ) -> list[str]:
     """Return the controls that a pod fails in a namespace with these labels, at a release."""
+    # The version label looks like v1.27, of which only the minor version is kept.
     level, pinned = (
         labels.get(ENFORCE_LABEL, "privileged"),
         labels.get(f"{ENFORCE_LABEL}-version", "")[3:],
     )
-    newest = int(release.split(".")[1])
-    if level == "privileged" or newest < 23:
+    cluster_minor = int(release.split(".")[1])
+    # Pod Security admission is enabled by default from 1.23.
+    if level == "privileged" or cluster_minor < 23:
         return []
-    version = min(int(pinned), newest) if pinned.isdecimal() else newest
+    version = min(int(pinned), cluster_minor) if pinned.isdecimal() else cluster_minor
     controls = [
         *_baseline_controls(spec, version),
         *_annotation_controls(spec, annotations, version),
@@ -57,19 +64,20 @@ def failed_controls(
 
 def violates_pod_security(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the namespace's enforced level rejects a pod with this spec."""
-    scope = plane.object("Namespace", namespace)
-    if scope is None or ENFORCE_LABEL not in scope.metadata.labels:
+    stored_namespace = plane.object("Namespace", namespace)
+    if stored_namespace is None or ENFORCE_LABEL not in stored_namespace.metadata.labels:
         return False
-    return bool(failed_controls(scope.metadata.labels, spec, {}, plane.config.release))
+    return bool(failed_controls(stored_namespace.metadata.labels, spec, {}, plane.config.release))
 
 
 def _security_contexts(spec: PodSpec) -> tuple[Any, list[Any]]:
+    """Return the pod's securityContext, and a list of those of its containers."""
     containers = (*spec.init_containers, *spec.containers)
     return spec.rest.get("securityContext"), [c.rest.get("securityContext") for c in containers]
 
 
 def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
-    pod, inner = _security_contexts(spec)
+    pod_context, container_contexts = _security_contexts(spec)
     containers = (*spec.init_containers, *spec.containers)
     yield "Host Namespaces", any(map(spec.rest.get, ("hostNetwork", "hostPID", "hostIPC")))
     yield "HostPath Volumes", any("hostPath" in each for each in spec.rest.get("volumes") or ())
@@ -85,16 +93,18 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
                 _value_at_path(probe, "httpGet", "host")
                 or _value_at_path(probe, "tcpSocket", "host"),
             )
-    safe = " ".join(names for since, names in _ALLOWED_SYSCTLS.items() if since <= version).split()
-    for sysctl in _value_at_path(pod, "sysctls") or ():
+    safe_sysctls = " ".join(
+        names for since, names in _ALLOWED_SYSCTLS.items() if since <= version
+    ).split()
+    for sysctl in _value_at_path(pod_context, "sysctls") or ():
         yield (
             "Sysctls",
-            sysctl["name"].removeprefix("net.ipv4.").removeprefix("kernel.") not in safe,
+            sysctl["name"].removeprefix("net.ipv4.").removeprefix("kernel.") not in safe_sysctls,
         )
-    types = [None, "", "container_t", "container_init_t", "container_kvm_t"]
-    types += ["container_engine_t"] * (version >= 31)
-    is_isolated = version >= 35 and spec.rest.get("hostUsers") is False
-    for each in (pod, *inner):
+    selinux_types = [None, "", "container_t", "container_init_t", "container_kvm_t"]
+    selinux_types += ["container_engine_t"] * (version >= 31)
+    has_user_namespace = version >= 35 and spec.rest.get("hostUsers") is False
+    for each in (pod_context, *container_contexts):
         yield "HostProcess", _value_at_path(each, "windowsOptions", "hostProcess")
         yield "Privileged Containers", _value_at_path(each, "privileged")
         yield (
@@ -103,7 +113,7 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
             - {*_ALLOWED_CAPABILITIES.split()},
         )
         yield "AppArmor", _value_at_path(each, "appArmorProfile", "type") == "Unconfined"
-        yield "SELinux", _value_at_path(each, "seLinuxOptions", "type") not in types
+        yield "SELinux", _value_at_path(each, "seLinuxOptions", "type") not in selinux_types
         yield (
             "SELinux",
             _value_at_path(each, "seLinuxOptions", "user")
@@ -111,7 +121,7 @@ def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, objec
         )
         yield (
             "/proc Mount Type",
-            _value_at_path(each, "procMount") == "Unmasked" and not is_isolated,
+            _value_at_path(each, "procMount") == "Unmasked" and not has_user_namespace,
         )
         yield (
             "Seccomp",
@@ -131,27 +141,30 @@ def _annotation_controls(
 
 
 def _restricted_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
-    pod, inner = _security_contexts(spec)
+    pod_context, container_contexts = _security_contexts(spec)
     is_linux = version < 25 or _value_at_path(spec.rest, "os", "name") != "windows"
-    shares_users = version < 35 or spec.rest.get("hostUsers") is not False
+    uses_host_users = version < 35 or spec.rest.get("hostUsers") is not False
     yield (
         "Volume Types",
         any({*v} - {*_ALLOWED_VOLUME_FIELDS.split()} for v in spec.rest.get("volumes") or ()),
     )
-    for each in inner:
+    for each in container_contexts:
         yield "/proc Mount Type", _value_at_path(each, "procMount") == "Unmasked"
-        if shares_users:
-            non_root = (_value_at_path(pod, "runAsNonRoot"), _value_at_path(each, "runAsNonRoot"))
+        if uses_host_users:
+            non_root = (
+                _value_at_path(pod_context, "runAsNonRoot"),
+                _value_at_path(each, "runAsNonRoot"),
+            )
             yield "Running as Non-root", False in non_root or True not in non_root
-            users = (_value_at_path(pod, "runAsUser"), _value_at_path(each, "runAsUser"))
+            users = (_value_at_path(pod_context, "runAsUser"), _value_at_path(each, "runAsUser"))
             yield "Running as Non-root user", version >= 23 and 0 in users
         if is_linux:
             escalates = _value_at_path(each, "allowPrivilegeEscalation") is not False
             yield "Privilege Escalation", version >= 8 and escalates
-            has_profile = _value_at_path(pod, "seccompProfile") or _value_at_path(
+            has_profile = _value_at_path(pod_context, "seccompProfile") or _value_at_path(
                 each, "seccompProfile"
             )
             yield "Seccomp", version >= 19 and not has_profile
             drop, add = (_value_at_path(each, "capabilities", key) or () for key in ("drop", "add"))
-            keeps_some = "ALL" not in drop or {*add} - {"NET_BIND_SERVICE"}
-            yield "Capabilities", version >= 22 and keeps_some
+            keeps_capabilities = "ALL" not in drop or {*add} - {"NET_BIND_SERVICE"}
+            yield "Capabilities", version >= 22 and keeps_capabilities

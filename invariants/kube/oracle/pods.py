@@ -77,5 +77,5 @@ def total_requests(pods: Iterable[Pod]) -> dict[str, int]:
 
 def container_of(pod: Pod, name: str) -> Container | None:
     """Return the pod's container or init container with this name, or None."""
-    both = (*pod.spec.init_containers, *pod.spec.containers)
-    return next((each for each in both if each.name == name), None)
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    return next((each for each in containers if each.name == name), None)

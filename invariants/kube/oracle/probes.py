@@ -55,29 +55,31 @@ class ProbeTimeline:
 
     def is_ready(self, now: int) -> bool:
         """Return whether the container is ready at ``now``."""
-        so_far = [ready for when, ready in self.turns if when <= now]
-        return bool(so_far) and so_far[-1]
+        results = [ready for when, ready in self.turns if when <= now]
+        return bool(results) and results[-1]
 
     def is_over(self, now: int) -> bool:
-        """Return whether a failed probe requires a restart by ``now``."""
+        """Return whether a failed probe has ended the run by ``now``, forcing a restart."""
         return self.killed is not None and self.killed[0] <= now
 
     def next_turn(self, now: int) -> int | None:
         """Return when the container next starts, changes readiness or is killed, or None."""
-        turns = [when for when, _ in self.turns if self.is_ready(when) != self.is_ready(when - 1)]
+        change_times = [
+            when for when, _ in self.turns if self.is_ready(when) != self.is_ready(when - 1)
+        ]
         if self.killed is not None:
-            turns.append(self.killed[0])
+            change_times.append(self.killed[0])
         if self.up is not None:
-            turns.append(self.up)
-        return min((when for when in turns if when > now), default=None)
+            change_times.append(self.up)
+        return min((when for when in change_times if when > now), default=None)
 
 
 def probes_of(container: Container, run: ContainerRun) -> Mapping[str, ProbeSettings]:
     """Return the container's probes by name."""
-    found = {}
+    probes = {}
     startup = container.rest.get("startupProbe") if container.rest else None
     if startup:
-        found[STARTUP] = _parse_probe(startup, startup, container, run)
+        probes[STARTUP] = _parse_probe(startup, startup, container, run)
     for name, probe in (
         (LIVENESS, container.liveness_probe),
         (READINESS, container.readiness_probe),
@@ -89,82 +91,86 @@ def probes_of(container: Container, run: ContainerRun) -> Mapping[str, ProbeSett
                 "successThreshold": probe.success_threshold,
                 "failureThreshold": probe.failure_threshold,
             }
-            found[name] = _parse_probe(timing, probe.rest, container, run)
-    return found
+            probes[name] = _parse_probe(timing, probe.rest, container, run)
+    return probes
 
 
 def _parse_probe(
-    timing: Mapping[str, Any], rest: Mapping[str, Any], container: Container, run: ContainerRun
+    timing: Mapping[str, Any], fields: Mapping[str, Any], container: Container, run: ContainerRun
 ) -> ProbeSettings:
     return ProbeSettings(
         timing.get("initialDelaySeconds", 0),
         timing.get("periodSeconds", 10) or 10,
         timing.get("successThreshold", 1),
         timing.get("failureThreshold", 3),
-        rest.get("terminationGracePeriodSeconds"),
-        _probe_succeeds(rest, container, run),
+        fields.get("terminationGracePeriodSeconds"),
+        _probe_succeeds(fields, container, run),
     )
 
 
 def _probe_succeeds(
-    rest: Mapping[str, Any], container: Container, run: ContainerRun
+    fields: Mapping[str, Any], container: Container, run: ContainerRun
 ) -> bool | None:
     """Return whether the container listens on the probe's port and responds within the timeout."""
     behaviour = run.behaviour
     assert behaviour is not None
-    connects = rest.get("tcpSocket")
-    handler = connects or rest.get("httpGet") or rest.get("grpc") or {}
+    tcp_socket = fields.get("tcpSocket")
+    handler = tcp_socket or fields.get("httpGet") or fields.get("grpc") or {}
     port = handler.get("port")
     if isinstance(port, str):
-        names = {each.name: each.container_port for each in container.ports}
-        port = names.get(port, int(port) if port.isdecimal() else None)
+        named_ports = {each.name: each.container_port for each in container.ports}
+        port = named_ports.get(port, int(port) if port.isdecimal() else None)
         if port is None:
             return None
-    in_time = bool(connects) or behaviour.answers_in < (rest.get("timeoutSeconds") or 1)
+    in_time = bool(tcp_socket) or behaviour.answers_in < (fields.get("timeoutSeconds") or 1)
     return in_time and (port is None or not behaviour.ports or port in behaviour.ports)
 
 
 def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
-    """Return the seconds that the container's ``preStop`` or ``postStart`` hook takes."""
+    """Return the seconds that the container's ``preStop`` or ``postStart`` hook takes.
+
+    For an exec hook this is the sum of its ``sleep`` commands, or only the first if the script
+    branches, loops or runs something in the background. Without any, the image's behaviour decides.
+    """
     handler = (container.rest.get("lifecycle") or {}).get(hook) if container.rest else None
     if not handler:
         return 0
     if handler.get("sleep"):
         return int(handler["sleep"]["seconds"])
     command = " ".join((handler.get("exec") or {}).get("command") or ())
-    words = re.findall(r"\|\||&&|>&|&>|&|[\w.]+", command)
+    tokens = re.findall(r"\|\||&&|>&|&>|&|[\w.]+", command)
     sleeps = [
-        int(float(found[1]) * {"m": 60, "h": 3600}.get(found[2], 1))
-        for word, after in pairwise(words)
-        if word == "sleep" and (found := re.fullmatch(r"(\d{1,6}(?:\.\d+)?)([smh]?)", after))
+        int(float(duration[1]) * {"m": 60, "h": 3600}.get(duration[2], 1))
+        for token, argument in pairwise(tokens)
+        if token == "sleep" and (duration := re.fullmatch(r"(\d{1,6}(?:\.\d+)?)([smh]?)", argument))
     ]
     if not sleeps:
         return 0 if run.behaviour is None else run.behaviour.hook_takes
-    has_branches = not {"if", "case", "while", "until", "for", "||", "&"}.isdisjoint(words)
+    has_branches = not {"if", "case", "while", "until", "for", "||", "&"}.isdisjoint(tokens)
     return sleeps[0] if has_branches else sum(sleeps)
 
 
 def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
     """Return the probe results of a container run that nothing else stops."""
     probes = probes_of(container, run)
-    up = (run.started_at or 0) + hook_duration(container, "postStart", run)
-    began = up
+    started = (run.started_at or 0) + hook_duration(container, "postStart", run)
+    hook_end = started
     if STARTUP in probes:
-        first = next(_probe_transitions(probes[STARTUP], run, began, began), None)
+        first = next(_probe_transitions(probes[STARTUP], run, hook_end, hook_end), None)
         if first is None:
             return ProbeTimeline()
-        up, is_good = first
-        if not is_good:
-            return ProbeTimeline((), (up, STARTUP), probes[STARTUP].grace)
+        started, succeeded = first
+        if not succeeded:
+            return ProbeTimeline((), (started, STARTUP), probes[STARTUP].grace)
     killed, grace = None, None
     if LIVENESS in probes:
-        results = _probe_transitions(probes[LIVENESS], run, began, up)
-        when = next((when for when, is_good in results if not is_good), None)
+        results = _probe_transitions(probes[LIVENESS], run, hook_end, started)
+        when = next((when for when, succeeded in results if not succeeded), None)
         killed, grace = None if when is None else (when, LIVENESS), probes[LIVENESS].grace
     if READINESS not in probes:
-        return ProbeTimeline(((up, True),), killed, grace, up)
+        return ProbeTimeline(((started, True),), killed, grace, started)
     return ProbeTimeline(
-        tuple(_probe_transitions(probes[READINESS], run, up, up)), killed, grace, up
+        tuple(_probe_transitions(probes[READINESS], run, started, started)), killed, grace, started
     )
 
 
@@ -177,15 +183,18 @@ def _probe_transitions(
     """
     if probe.is_answered is None:
         return
-    first = max(since, (run.started_at or 0) + probe.delay)
-    settled = max((first, *run.answers))
-    result, last, in_a_row = None, None, 0
-    start = base if first <= base else first + (base - first) % probe.period
+    earliest = max(since, (run.started_at or 0) + probe.delay)
+    # From this time on, every attempt has the same result.
+    settled = max((earliest, *run.answers))
+    result, previous, in_a_row = None, None, 0
+    start = base if earliest <= base else earliest + (base - earliest) % probe.period
     for when in range(start, max(start, settled) + probe.period, probe.period):
-        is_good = probe.is_answered and sum(each <= when for each in run.answers) % 2 == 1
-        in_a_row = in_a_row + 1 if is_good is last else 1
-        last = is_good
-        missing = (probe.successes if is_good else probe.failures) - in_a_row
-        if is_good is not result and (missing <= 0 or when >= settled):  # later probes agree
-            result = is_good
-            yield when + max(missing, 0) * probe.period, is_good
+        # run.answers holds the times at which the container alternately starts and stops
+        # responding.
+        succeeded = probe.is_answered and sum(each <= when for each in run.answers) % 2 == 1
+        in_a_row = in_a_row + 1 if succeeded is previous else 1
+        previous = succeeded
+        still_needed = (probe.successes if succeeded else probe.failures) - in_a_row
+        if succeeded is not result and (still_needed <= 0 or when >= settled):  # later probes agree
+            result = succeeded
+            yield when + max(still_needed, 0) * probe.period, succeeded

@@ -1,8 +1,9 @@
 """What a guarantee may know about processes and API servers, which are otherwise private.
 
-Each function returns something that an observer of the network and the machines would also know:
-which processes are up, their clocks, and the requests and responses that they have exchanged. To
-judge real components, only these functions need another source.
+A guarantee is an invariant that holds for any correct implementation, so it must not read a
+component's internals. Each function here returns something that an observer of the network and the
+machines would also know: which processes are up, their clocks, and the requests and responses that
+they have exchanged. To check real components, only these functions need another source.
 """
 
 from __future__ import annotations
@@ -138,7 +139,11 @@ def is_watching_stream(plane: ControlPlane, name: str, stream: str) -> bool:
 @mark_as_public
 def watched_streams(plane: ControlPlane, *names: str) -> set[str]:
     """Return the streams that any of these processes lists and watches."""
-    return {stream for stream, by in plane.informers.items() if any(name in by for name in names)}
+    return {
+        stream
+        for stream, by_process in plane.informers.items()
+        if any(name in by_process for name in names)
+    }
 
 
 @mark_as_public
@@ -164,15 +169,15 @@ def last_delivered(plane: ControlPlane, name: str, stream: str, key: str) -> Any
     what the process was sent is a reference check.
     """
     informer = plane.informers[stream].get(ProcessName(name)) if stream in plane.informers else None
-    found = None if informer is None else informer.objects.get(key)
-    return None if found is None else found.obj
+    cached = None if informer is None else informer.objects.get(key)
+    return None if cached is None else cached.obj
 
 
 @mark_as_public
 def delivered_objects(plane: ControlPlane, name: str, stream: str = "") -> list[Any]:
     """Like :func:`last_delivered`, for every object of one stream, or of all that it watches."""
-    streams = (by for each, by in plane.informers.items() if stream in ("", each))
-    informers = (by[ProcessName(name)] for by in streams if name in by)
+    streams = (by_process for each, by_process in plane.informers.items() if stream in ("", each))
+    informers = (by_process[ProcessName(name)] for by_process in streams if name in by_process)
     return [each.obj for informer in informers for each in informer.objects.objects.values()]
 
 

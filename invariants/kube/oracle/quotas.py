@@ -44,7 +44,10 @@ _STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
 
 
 def quota_amounts(quota: ResourceQuota, field: str, part: str = "status") -> dict[str, int]:
-    """Return ``status.hard``, ``status.used`` or ``spec.hard``."""
+    """Return ``status.hard``, ``status.used`` or ``spec.hard`` as numbers.
+
+    ``part`` is "status" or "spec", and ``field`` is "hard" or "used".
+    """
     return {
         name: parse_quantity(str(text), 1000 if name.rpartition(".")[2] == "cpu" else 1)
         for name, text in (getattr(quota, part).rest.get(field) or {}).items()
@@ -68,8 +71,12 @@ def kind_limited_by(entry: str) -> str | None:
 
 
 def pod_resource_totals(spec: PodSpec, field: str) -> dict[str, int]:
-    """Return a pod's effective requests or limits. A missing request defaults to its limit."""
+    """Return a pod's effective requests or limits, whichever ``field`` names.
 
+    A missing request defaults to its limit.
+    """
+
+    # Present the chosen field as requests, so that effective_requests can sum it.
     def chosen(resources: Any) -> Any:
         amounts = {**resources.limits, **getattr(resources, field)}
         return evolve(resources, requests=FrozenMap(amounts))
@@ -77,12 +84,12 @@ def pod_resource_totals(spec: PodSpec, field: str) -> dict[str, int]:
     def each_of(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(evolve(each, resources=chosen(each.resources)) for each in containers)
 
-    whole = spec.resources
+    pod_level = spec.resources
     spec = evolve(
         spec,
         containers=each_of(spec.containers),
         init_containers=each_of(spec.init_containers),
-        resources=whole and evolve(whole, requests=getattr(whole, field)),
+        resources=pod_level and evolve(pod_level, requests=getattr(pod_level, field)),
     )
     totals = dict(effective_requests(evolve(spec, overhead=FrozenMap())))
     for name, amount in spec.overhead.items():
@@ -92,6 +99,7 @@ def pod_resource_totals(spec: PodSpec, field: str) -> dict[str, int]:
 
 
 def _quota_usage_of(obj: Any) -> Iterator[tuple[str, int]]:
+    """Yield (quota entry, amount) for what the object uses."""
     yield from ((name, 1) for name in OBJECT_COUNT_ENTRIES.get(obj.kind, ()))
     if obj.kind == "Pod" and not is_terminal(obj):
         spec = spec_with_max_resources(obj)
@@ -101,23 +109,30 @@ def _quota_usage_of(obj: Any) -> Iterator[tuple[str, int]]:
             (f"limits.{name}", n) for name, n in pod_resource_totals(spec, "limits").items()
         )
     elif obj.kind == "Service" and obj.spec.type in ("NodePort", "LoadBalancer"):
-        is_balanced, ports = obj.spec.type == "LoadBalancer", obj.spec.ports
-        if is_balanced and obj.spec.rest.get("allocateLoadBalancerNodePorts") is False:
+        is_load_balancer, ports = obj.spec.type == "LoadBalancer", obj.spec.ports
+        if is_load_balancer and obj.spec.rest.get("allocateLoadBalancerNodePorts") is False:
             ports = [each for each in ports if each.rest.get("nodePort")]
-        yield from (("services.nodeports", len(ports)), ("services.loadbalancers", is_balanced))
+        yield from (
+            ("services.nodeports", len(ports)),
+            ("services.loadbalancers", is_load_balancer),
+        )
     elif obj.kind == "PersistentVolumeClaim":
         size = obj.spec.resources.requests.get("storage", 0)
         annotated = obj.metadata.annotations.get("volume.beta.kubernetes.io/storage-class")
         storage_class = obj.spec.storage_class_name if annotated is None else annotated
-        of_class = f"{storage_class}{_STORAGE_CLASS_INFIX}"
-        yield from (("requests.storage", size), (f"{of_class}requests.storage", size))
-        yield f"{of_class}persistentvolumeclaims", 1
+        class_prefix = f"{storage_class}{_STORAGE_CLASS_INFIX}"
+        yield from (("requests.storage", size), (f"{class_prefix}requests.storage", size))
+        yield f"{class_prefix}persistentvolumeclaims", 1
 
 
 def _is_best_effort(spec: PodSpec) -> bool:
     containers = (*spec.containers, *spec.init_containers)
-    parts = [each.resources for each in containers] if spec.resources is None else [spec.resources]
-    return not any(p.requests.get(n) or p.limits.get(n) for p in parts for n in ("cpu", "memory"))
+    resources = (
+        [each.resources for each in containers] if spec.resources is None else [spec.resources]
+    )
+    return not any(
+        p.requests.get(n) or p.limits.get(n) for p in resources for n in ("cpu", "memory")
+    )
 
 
 def _matches_scope(pod: Pod, expression: Mapping[str, Any]) -> bool:
@@ -169,8 +184,14 @@ def limited_kinds(quota: ResourceQuota) -> list[str]:
 
 def usage_increase(quota: ResourceQuota, old: Any, new: Any) -> dict[str, int]:
     """Return the entries whose usage rises from ``old`` to ``new``, either of which may be None."""
-    was, now = (compute_quota_usage(quota, () if each is None else (each,)) for each in (old, new))
-    return {name: now[name] - was[name] for name in now if now[name] > was[name]}
+    old_usage, new_usage = (
+        compute_quota_usage(quota, () if each is None else (each,)) for each in (old, new)
+    )
+    return {
+        name: new_usage[name] - old_usage[name]
+        for name in new_usage
+        if new_usage[name] > old_usage[name]
+    }
 
 
 def unspecified_resources(quota: ResourceQuota, obj: Any) -> list[str]:

@@ -51,8 +51,12 @@ def spec_with_max_resources(pod: Pod, *, with_desired: bool = True) -> PodSpec:
     )
 
 
-def _max_resource_amounts(desired: FrozenMap[str, int], *listed: Any) -> FrozenMap[str, int]:
+def _max_resource_amounts(desired: FrozenMap[str, int], *reported: Any) -> FrozenMap[str, int]:
+    """Return each resource's largest amount.
+
+    ``reported`` are raw status maps, or None.
+    """
     amounts = dict(desired)
-    for name, text in (item for each in listed if each for item in each.items()):
+    for name, text in (item for each in reported if each for item in each.items()):
         amounts[name] = max(amounts.get(name, 0), parse_resource_quantity(name, str(text)))
     return FrozenMap(amounts)

@@ -35,8 +35,9 @@ class RolloutBounds:
 
 
 def resolve_percentage(amount: int | str, whole: int, *, up: bool) -> int:
-    """Return ``amount`` as a number of pods. A percentage of ``whole`` is rounded ``up`` or
-    down.
+    """Return ``amount``, which is a count or a percentage, as a number of pods.
+
+    A percentage is taken of the total ``whole``. It is rounded up if ``up`` is true, else down.
     """
     if isinstance(amount, int):
         return amount
@@ -50,14 +51,14 @@ def rollout_bounds(deployment: Deployment) -> RolloutBounds:
     if spec.strategy.type == "Recreate":
         return RolloutBounds(0, spec.replicas)
     surge = resolve_percentage(spec.strategy.max_surge, spec.replicas, up=True)
-    missing = resolve_percentage(spec.strategy.max_unavailable, spec.replicas, up=False)
-    if not surge and not missing:
-        missing = 1
-    return RolloutBounds(max(0, spec.replicas - missing), spec.replicas + surge)
+    unavailable = resolve_percentage(spec.strategy.max_unavailable, spec.replicas, up=False)
+    if not surge and not unavailable:
+        unavailable = 1
+    return RolloutBounds(max(0, spec.replicas - unavailable), spec.replicas + surge)
 
 
 def as_int32(number: int) -> int:
-    """Return what is left of a number in a signed 32-bit integer."""
+    """Return the number wrapped around to a signed 32-bit integer."""
     return (number & 0x7FFF_FFFF) - (number & 0x8000_0000)
 
 
@@ -74,8 +75,8 @@ def is_owned_by_deployment(obj: ReplicaSet, deployment: Deployment) -> bool:
 
 def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
     """Return the Deployment's ReplicaSets, oldest first, including those being deleted."""
-    found = [rs for rs in sets if is_owned_by_deployment(rs, deployment)]
-    return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+    owned = [rs for rs in sets if is_owned_by_deployment(rs, deployment)]
+    return sorted(owned, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
 
 
 def retained_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:
@@ -84,15 +85,16 @@ def retained_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:
 
 
 def is_scaling_event(rs: ReplicaSet, deployment: Deployment) -> bool:
-    """Return whether the ReplicaSet has replicas and was last scaled for another Deployment
-    size.
+    """Return whether the ReplicaSet is active and records another Deployment size.
+
+    Its annotation holds the Deployment's replicas at the time when it was last scaled.
     """
     desired = rs.metadata.annotations.get(DESIRED_REPLICAS_ANNOTATION)
     return rs.spec.replicas > 0 and desired != str(deployment.spec.replicas)
 
 
 def is_stuck_scaling(deployment: Deployment, sets: Iterable[ReplicaSet]) -> bool:
-    """Return whether its ReplicaSets record an earlier size, but none is due to be scaled.
+    """Return whether a ReplicaSet records an earlier Deployment size, but none needs scaling.
 
     Kubernetes then takes every sync for a scaling event, and never rolls out (anomaly B20).
     """
@@ -112,9 +114,11 @@ def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
 
 @memoize_recent_calls(64)
 def _is_same_template(template: PodTemplate, wanted: PodTemplate) -> bool:
-    labels, others = (each.labels.discard(TEMPLATE_HASH_LABEL) for each in (template, wanted))
+    labels, wanted_labels = (
+        each.labels.discard(TEMPLATE_HASH_LABEL) for each in (template, wanted)
+    )
     metadata = evolve(template.metadata, labels=wanted.labels)
-    return labels == others and evolve(template, metadata=metadata) == wanted
+    return labels == wanted_labels and evolve(template, metadata=metadata) == wanted
 
 
 def is_fully_rolled_out(deployment: Deployment) -> bool:
@@ -124,7 +128,10 @@ def is_fully_rolled_out(deployment: Deployment) -> bool:
 
 
 def has_progressed(was: DeploymentStatus, now: DeploymentStatus) -> bool:
-    """Return whether there are more updated, ready or available pods, or fewer old ones."""
+    """Return whether the status ``now`` shows progress since the status ``was``.
+
+    Progress is more updated, ready or available pods, or fewer old ones.
+    """
     old_before = was.replicas - was.updated_replicas
     old_now = now.replicas - now.updated_replicas
     return (

@@ -40,8 +40,8 @@ def scheduler_names(configs: Iterable[Any]) -> list[str]:
 
 def needs_scheduling(pod: Pod) -> bool:
     """Return whether the pod is active, unbound and has no scheduling gates."""
-    is_over = is_deleting(pod) or is_terminal(pod)
-    return not (pod.spec.node_name or is_over or pod.spec.rest.get("schedulingGates"))
+    is_inactive = is_deleting(pod) or is_terminal(pod)
+    return not (pod.spec.node_name or is_inactive or pod.spec.rest.get("schedulingGates"))
 
 
 def has_empty_spread_selector(pod: Pod) -> bool:
@@ -61,10 +61,13 @@ def _is_spread_differently_in_1_20(pod: Pod) -> bool:
 def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether a scheduler must bind the pod if it passes the standard filters.
 
-    Pods that a custom plugin, a profile or a device claim may hold back are excluded. So are
-    those behind the nomination of a pod that a finalizer keeps: it ends only when that pod is gone
-    (``eventhandlers.go``). A pod that never preempts also keeps a nomination that a user gave it
-    (``Preempt``), which holds back the pods that fit on no other node.
+    It need not if one of these may hold the pod back:
+
+    - A custom plugin, a profile or a device claim.
+    - The nomination of a terminating pod that a finalizer keeps. It ends only when that pod is gone
+      (``eventhandlers.go``).
+    - A nomination that a user gave to a pod that never preempts. That pod keeps it (``Preempt``),
+      which holds back the pods that fit on no other node.
     """
     configs, name = plane.config.schedulers, pod.spec.scheduler_name
     if not needs_scheduling(pod) or name not in scheduler_names(configs):
@@ -72,26 +75,26 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     if pod.spec.rest.get("resourceClaims") or not any(map(is_scheduler, plane.names)):
         return False
     if any(
-        p.added_affinity.required
-        or p.default_constraints
-        or (p.release == "1.20" and _is_spread_differently_in_1_20(pod))
-        for c in configs
-        for p in c.profiles
-        if p.scheduler_name == name
+        profile.added_affinity.required
+        or profile.default_constraints
+        or (profile.release == "1.20" and _is_spread_differently_in_1_20(pod))
+        for config in configs
+        for profile in config.profiles
+        if profile.scheduler_name == name
     ):
         return False
-    lowest = min([0, *(each.value for each in plane.objects("PriorityClass"))])
-    reserved = set()
+    lowest_priority = min([0, *(each.value for each in plane.objects("PriorityClass"))])
+    reserved_nodes = set()
     for other in plane.objects(Pod.kind):
         if other.spec.node_name or other.spec.priority < pod.spec.priority or other is pod:
             continue
         nominated = other.status.nominated_node_name
         # A nomination counts even if the scheduler has failed to write it.
-        if is_deleting(other) and (nominated or other.spec.priority > lowest):
+        if is_deleting(other) and (nominated or other.spec.priority > lowest_priority):
             return False
         if nominated and other.spec.rest.get("preemptionPolicy") == "Never":
-            reserved.add(nominated)
-    if reserved and reserved.issuperset(_nodes_passing_filters(plane, pod)):
+            reserved_nodes.add(nominated)
+    if reserved_nodes and reserved_nodes.issuperset(_nodes_passing_filters(plane, pod)):
         return False
     schedulers = filter(is_scheduler, plane.names)
     return not any(is_blocked_by_custom_plugin(plane, each, pod) for each in schedulers)
@@ -148,7 +151,7 @@ def pods_placed_in_snapshot(
         if pod.spec.node_name and not is_terminal(pod) and key_of(pod) != but:
             yield pod, pod.spec.node_name
     for key, each in assumed.items():
-        waiting = None if key == but else view.get(Pod, key)
-        is_same = waiting is not None and waiting.metadata.uid == each.uid
-        if waiting and is_same and not (waiting.spec.node_name or is_terminal(waiting)):
-            yield waiting, each.node_name
+        assumed_pod = None if key == but else view.get(Pod, key)
+        is_same = assumed_pod is not None and assumed_pod.metadata.uid == each.uid
+        if assumed_pod and is_same and not (assumed_pod.spec.node_name or is_terminal(assumed_pod)):
+            yield assumed_pod, each.node_name

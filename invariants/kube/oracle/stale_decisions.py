@@ -1,7 +1,10 @@
-"""When a write may rest on objects that are neither stored nor last delivered to its sender.
+"""Detection of writes that may be based on objects older than their sender's cache.
 
-A guarantee about a decision first judges it by the stored objects. It excuses a decision that is
-right for the last delivered objects, and one whose sync was overtaken by newer events.
+A guarantee about a controller's decision first checks it against the stored objects. It also
+accepts a decision that is right for the objects last delivered to the controller.
+
+A process is *overtaken* if an event arrives in the middle of its sync. That sync may have read
+versions that are neither stored nor last delivered, so its decision is exempt.
 """
 
 from __future__ import annotations
@@ -44,11 +47,14 @@ def overtaken_processes(
         is_overtaken = name in names or bool(not seen.response.ok and awaited_requests(after, name))
     else:
         is_overtaken = bool(awaited_requests(before, name)) or (
+            # A scheduler is also in the middle of a sync while a plugin makes a pod wait. The call
+            # reports that for any pod, so one suffices.
             name.startswith(SCHEDULER_PROCESS)
             and any(
                 is_blocked_by_custom_plugin(before, name, p) for p in before.objects(Pod.kind)[:1]
             )
         )
+    # Add or remove the name, and keep the same set if nothing changes.
     return names if is_overtaken == (name in names) else names ^ {name}
 
 

@@ -1,4 +1,4 @@
-"""The versions of an object on which a controller's write may rest.
+"""The versions of an object on which a controller's write may be based.
 
 A guarantee about a write is violated only if the stored objects contradict it, and so does every
 older version that the controller may have read: the last one that it was sent, and those that were
@@ -54,16 +54,22 @@ def versions_replaced_during_syncs(
     idle only at the first event after a response, or of a second. Both leave a mark without a kind.
     """
     is_real = seen.process.partition("#")[0] in before.config.real_components
-    mark, second = (seen.process, "", "", None), (seen.process, "", str(before.clock), None)
+    # Entries with an empty kind record that a real controller got a response, or got an event in
+    # this second.
+    response_mark, clock_mark = (
+        (seen.process, "", "", None),
+        (seen.process, "", str(before.clock), None),
+    )
     if isinstance(seen, Answered):
-        return (*replaced, mark) if is_real and mark not in replaced else replaced
-    has_rested = not is_real or mark in replaced or second not in replaced
-    if has_rested and not awaited_requests(before, seen.process):
+        return (*replaced, response_mark) if is_real and response_mark not in replaced else replaced
+    may_be_idle = not is_real or response_mark in replaced or clock_mark not in replaced
+    # No sync is running, so forget the versions that this controller may have read.
+    if may_be_idle and not awaited_requests(before, seen.process):
         replaced = replaced and tuple(each for each in replaced if each[0] != seen.process)
         if not is_real:
             return replaced
-    if is_real and second not in replaced:
-        replaced = (*replaced, second)
+    if is_real and clock_mark not in replaced:
+        replaced = (*replaced, clock_mark)
     return (*replaced, *((seen.process, e.kind, e.key, e.old) for e in seen.events))
 
 
@@ -81,6 +87,7 @@ def acknowledged_pod_deletions(
     if not (seen.response.ok and isinstance(seen.request, Delete) and seen.request.kind == "Pod"):
         return deleted
     sender = seen.process, process_clock(before, seen.process)
+    # Keep only the deletions by this process in this second, and add the new one.
     return (*(each for each in deleted if each[:2] == sender), (*sender, seen.request.key))
 
 
@@ -130,7 +137,13 @@ class PossibleVersions:
 
 @frozen
 class ControllerWrite:
-    """A controller's write (``seen``), the state before it (``plane``), and the ghosts above."""
+    """A controller's write, with what is needed to tell which versions it may have read.
+
+    - ``plane``: the state before the write.
+    - ``seen``: the write.
+    - ``replaced``: the value of ``versions_replaced_during_syncs``.
+    - ``deleted``: the value of ``acknowledged_pod_deletions``.
+    """
 
     plane: ControlPlane
     seen: ApiEvent
@@ -142,19 +155,24 @@ class ControllerWrite:
 
         A controller must know of the other pods that it has just deleted, whatever its cache shows.
         """
-        plane, by = self.plane, self.seen.by
+        plane, writer = self.plane, self.seen.by
         stored = plane.object(kind, key)
-        is_deleted = kind == "Pod" and (by, process_clock(plane, by), key) in self.deleted
+        is_deleted = kind == "Pod" and (writer, process_clock(plane, writer), key) in self.deleted
         if is_deleted and key != self.seen.key and not may_have_restarted(plane):
             return PossibleVersions((stored,))
-        older = (each[3] for each in self.replaced if each[:3] == (by, kind, key))
-        return PossibleVersions((stored, last_delivered(plane, by, kind, key), *older))
+        # Each entry is (process, kind, key, old version).
+        older = (each[3] for each in self.replaced if each[:3] == (writer, kind, key))
+        return PossibleVersions((stored, last_delivered(plane, writer, kind, key), *older))
 
     def others(self, kind: str) -> list[PossibleVersions]:
         """Return the possible versions of each object of a kind, except the written one."""
-        plane, by = self.plane, self.seen.by
-        known = (*plane.objects(kind), *(e for e in delivered_objects(plane, by) if e.kind == kind))
-        keys = {*map(key_of, known), *(e[2] for e in self.replaced if e[:2] == (by, kind))}
+        plane, writer = self.plane, self.seen.by
+        known = (
+            *plane.objects(kind),
+            *(e for e in delivered_objects(plane, writer) if e.kind == kind),
+        )
+        # Each entry of replaced is (process, kind, key, old version).
+        keys = {*map(key_of, known), *(e[2] for e in self.replaced if e[:2] == (writer, kind))}
         keys -= {self.seen.key} if kind == self.seen.kind else set()
         return [self.versions(kind, key) for key in sorted(keys)]
 
@@ -174,10 +192,13 @@ def awaited_writes(
     replaced: ReplacedVersions,
     deleted: RecentPodDeletions = (),
 ) -> Iterator[ControllerWrite]:
-    """Yield the writes for which their senders still wait. Any other may be arbitrarily old."""
-    for seen in observed:
-        if any(each is seen.request for each in awaited_requests(before, seen.by)):
-            yield ControllerWrite(before, seen, replaced, deleted)
+    """Yield the observed writes whose senders are still waiting for the response.
+
+    Any other write may be based on arbitrarily old objects.
+    """
+    for event in observed:
+        if any(each is event.request for each in awaited_requests(before, event.by)):
+            yield ControllerWrite(before, event, replaced, deleted)
 
 
 def may_belong_to(obj: Any, owner: Any) -> bool:
@@ -195,8 +216,8 @@ def belongs_to(obj: Any, owner: Any) -> bool:
 
 def owner_selects(owner: Any, obj: Any) -> bool:
     """Return whether the object is in the owner's namespace and matches its selector."""
-    is_near = obj.metadata.namespace == owner.metadata.namespace
-    return is_near and selector_matches(owner.spec.selector, obj.metadata.labels)
+    same_namespace = obj.metadata.namespace == owner.metadata.namespace
+    return same_namespace and selector_matches(owner.spec.selector, obj.metadata.labels)
 
 
 def is_syncing(plane: ControlPlane, controller: str) -> bool:
@@ -212,9 +233,9 @@ def delivered_dependents(
     The status of a workload whose pods never stop changing may always lag behind them.
     """
     stored = [each for each in plane.objects(kind) if is_controlled_by(each, owner)]
-    sent = [
+    delivered = [
         e
         for e in delivered_objects(plane, process)
         if e.kind == kind and is_controlled_by(e, owner)
     ]
-    return stored if stored == sorted(sent, key=key_of) else None
+    return stored if stored == sorted(delivered, key=key_of) else None

@@ -38,7 +38,10 @@ _CONTROLLER_BY_OWNER_KIND = {
 """The controllers with expectations, by the kind of owner."""
 
 UnobservedPods = FrozenMap[str, tuple[str, frozenset[str]]]
-"""By the UID of an owner, its controller and the UIDs of the pods that it may wait for in vain."""
+"""The pods for which a controller's expectations may never be met.
+
+It maps an owner's UID to (controller, pod UIDs).
+"""
 
 
 @ghost(
@@ -64,6 +67,7 @@ def expected_pod_was_never_observed(
         for controller, owner in _owners_of_unobserved_pod(seen, after):
             owners = _with_unobserved_pod(owners, controller, owner, seen.uid)
         return owners
+    # A restart clears the controller's expectations.
     if owners and not is_process_up(before, seen.process):
         return FrozenMap({uid: each for uid, each in owners.items() if each[0] != seen.process})
     for event in seen.events if seen.stream == Pod.kind else ():
@@ -71,46 +75,52 @@ def expected_pod_was_never_observed(
         if reference is None or _CONTROLLER_BY_OWNER_KIND.get(reference.kind) != seen.process:
             continue
         if event.type == "ADDED" and reference.uid in owners and not is_deleting(event.obj):
-            left = owners[reference.uid][1] - {uid}
+            remaining = owners[reference.uid][1] - {uid}
             owners = owners.discard(reference.uid)
-            owners = owners.set(reference.uid, (seen.process, left)) if left else owners
+            owners = owners.set(reference.uid, (seen.process, remaining)) if remaining else owners
         elif _is_lost_during_deletion(event, reference.uid, seen.process, after):
             owners = _with_unobserved_pod(owners, seen.process, reference.uid, uid)
     return owners
 
 
 def _with_unobserved_pod(
-    owners: UnobservedPods, controller: str, owner: str, pod: str
+    owners: UnobservedPods, controller: str, owner_uid: str, pod_uid: str
 ) -> UnobservedPods:
-    _, pods = owners.get(owner, (controller, frozenset()))
-    return owners.set(owner, (controller, pods | {pod}))
+    _, pods = owners.get(owner_uid, (controller, frozenset()))
+    return owners.set(owner_uid, (controller, pods | {pod_uid}))
 
 
-def _owners_of_unobserved_pod(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, str]]:
-    """Yield the controller and owner UID of a pod that leaves before its creation is delivered."""
-    old = seen.before or seen.obj
-    reference = controller_of(old) if seen.kind == Pod.kind else None
+def _owners_of_unobserved_pod(write: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    """Yield (controller, owner UID) for each owner that may wait in vain for this pod.
+
+    The pod is deleted or changes owner before its creation is delivered. Or a real controller
+    creates it for an owner that has since been recreated.
+    """
+    old = write.before or write.obj
+    reference = controller_of(old) if write.kind == Pod.kind else None
     if reference is None or reference.kind not in _CONTROLLER_BY_OWNER_KIND:
         return
-    if seen.verb == "created":
-        if seen.by in plane.config.real_components:  # the model keeps expectations by UID
+    if write.verb == "created":
+        if write.by in plane.config.real_components:  # the model keeps expectations by UID
             owner = plane.object(reference.kind, f"{old.metadata.namespace}/{reference.name}")
             if owner is not None and owner.metadata.uid != reference.uid:
-                yield seen.by, owner.metadata.uid
+                yield write.by, owner.metadata.uid
         return
-    is_leaving = seen.verb == "deleted" or is_deleting(seen.obj)
-    if is_leaving or not has_controller_uid(seen.obj, reference.uid):
+    is_leaving = write.verb == "deleted" or is_deleting(write.obj)
+    if is_leaving or not has_controller_uid(write.obj, reference.uid):
         controller = _CONTROLLER_BY_OWNER_KIND[reference.kind]
-        shown = last_delivered(plane, controller, Pod.kind, seen.key)
-        if is_process_up(plane, controller) and (shown is None or shown.metadata.uid != seen.uid):
+        cached = last_delivered(plane, controller, Pod.kind, write.key)
+        if is_process_up(plane, controller) and (
+            cached is None or cached.metadata.uid != write.uid
+        ):
             yield controller, reference.uid
 
 
 def _is_lost_during_deletion(
-    event: WatchEvent, owner: str, controller: str, plane: ControlPlane
+    event: WatchEvent, owner_uid: str, controller: str, plane: ControlPlane
 ) -> bool:
     """Return whether the event takes a pod from its owner, whose controller may be deleting it."""
-    if event.old is None or is_deleting(event.old) or has_controller_uid(event.obj, owner):
+    if event.old is None or is_deleting(event.old) or has_controller_uid(event.obj, owner_uid):
         return False
     stored = plane.object(Pod.kind, event.key)
     is_deleted = stored is None or is_deleting(stored)

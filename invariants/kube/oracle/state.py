@@ -80,9 +80,9 @@ def has_rare_operations(plane: ControlPlane) -> bool:
 
 
 def is_not_a_replica_set_pod_write(seen: object) -> bool:
-    """Return whether an observation is anything but a write of a pod that a ReplicaSet controls.
+    """Return False only for a write of a pod that a ReplicaSet controls.
 
-    A write that adopts or releases the pod is not one of those.
+    A write that adopts or releases the pod gives True, like any other observation.
     """
     if not isinstance(seen, ApiEvent) or seen.kind != "Pod":
         return True
@@ -102,8 +102,10 @@ def is_terminating_write(seen: ApiEvent) -> bool:
 def is_status_write(seen: ApiEvent) -> bool:
     """Return whether the write is a PUT or PATCH of the object's status subresource."""
     request = seen.request
-    part = getattr(request, "subresource", "") or getattr(request, "path", "").rpartition("/")[2]
-    return seen.verb == "updated" and (isinstance(request, UpdateStatus) or part == "status")
+    subresource = (
+        getattr(request, "subresource", "") or getattr(request, "path", "").rpartition("/")[2]
+    )
+    return seen.verb == "updated" and (isinstance(request, UpdateStatus) or subresource == "status")
 
 
 def is_not_a_success(seen: object) -> bool:
@@ -156,6 +158,9 @@ def is_outcome_unknown(before: ControlPlane, response: Response, after: ControlP
 
 
 @memoize_last_call
-def _injected_faults(had: Mapping[str, int], left: Mapping[str, int]) -> frozenset[str]:
-    changed = (each for each in (*had, *left) if left.get(each, 0) != had.get(each, 0))
+def _injected_faults(limits: Mapping[str, int], remaining: Mapping[str, int]) -> frozenset[str]:
+    """Return the faults whose remaining budget differs from the configured limit."""
+    changed = (
+        each for each in (*limits, *remaining) if remaining.get(each, 0) != limits.get(each, 0)
+    )
     return frozenset(each.removeprefix(INDIRECT_FAULT_PREFIX) for each in changed)

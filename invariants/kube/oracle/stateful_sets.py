@@ -95,12 +95,15 @@ def cached_stale_claim_key(view: View, owner: StatefulSet, ordinal: int) -> str:
 
 
 def find_stale_claim(get_claim: Callable[[str], Any], owner: StatefulSet, ordinal: int) -> str:
-    """Like :func:`cached_stale_claim_key`, with a function that looks up a claim, or gives None."""
+    """Return the key of a claim that is to be deleted with the ordinal's previous pod.
+
+    Return "" if there is none. ``get_claim`` returns a claim by its key, or None.
+    """
     if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
         return ""
-    pod = (Pod.kind, f"{owner.metadata.name}-{ordinal}")
+    kind_and_name = (Pod.kind, f"{owner.metadata.name}-{ordinal}")
     for claim in filter(None, map(get_claim, claim_keys_for(owner, ordinal))):
-        if any((each.kind, each.name) == pod for each in claim.metadata.owner_references):
+        if any((each.kind, each.name) == kind_and_name for each in claim.metadata.owner_references):
             return key_of(claim)
     return ""
 

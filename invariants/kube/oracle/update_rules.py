@@ -24,23 +24,26 @@ from wavetank.invariants.kube.oracle.field_changes import (
 
 
 def _immutable_field_rules(names: str) -> FieldRules:
+    """Return rules that make each of these space-separated fields immutable."""
     return dict.fromkeys(names.split(), IMMUTABLE)
 
 
-def _only_mutable_fields_differ(old: Any, new: Any) -> bool:
+def _containers_differ_only_in_mutable_fields(old: Any, new: Any) -> bool:
     return len(old) == len(new) and all(
-        differ_only_in(was, now, "image", "resources", "resizePolicy")
-        for was, now in zip(old, new, strict=True)
+        differ_only_in(old_container, new_container, "image", "resources", "resizePolicy")
+        for old_container, new_container in zip(old, new, strict=True)
     )
 
 
 _CONTAINERS_RULE = FieldRule(
-    "are immutable except for images and resources", _only_mutable_fields_differ
+    "are immutable except for images and resources", _containers_differ_only_in_mutable_fields
 )
 _IMMUTABLE_UNLESS_GATED = IMMUTABLE.unless(
     lambda event: get_api_field(event.before.spec, "schedulingGates")
 )
 _IMMUTABLE_IF_FLAGGED = IMMUTABLE.unless(lambda event: not event.before.immutable)
+"""The rule for fields of a ConfigMap or Secret that has ``immutable: true``."""
+
 _VOLUME_MODE_RULE = FieldRule(  # a provisioned volume is stored without its default
     "is immutable", lambda old, new: (old or "Filesystem") == (new or "Filesystem")
 )
@@ -66,6 +69,10 @@ _MUTABLE_POD_SPEC_RULES: FieldRules = {
         **_immutable_field_rules("podAffinity podAntiAffinity"),
     },
 }
+"""The fields of a pod's spec that can change in restricted ways.
+
+The only change allowed to terminationGracePeriodSeconds is from a negative value to 1.
+"""
 
 
 UPDATE_VALIDATION_RULES: Mapping[str, FieldRules] = {

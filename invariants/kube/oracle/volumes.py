@@ -40,6 +40,8 @@ _DISK_ID_FIELDS = {
     "iscsi": ("iqn",),
     "rbd": ("pool", "image"),
 }
+"""The fields that identify a disk, by the type of inline volume."""
+
 
 _MIGRATED_DRIVERS = frozenset(
     {"ebs.csi.aws.com", "pd.csi.storage.gke.io", "disk.csi.azure.com", "cinder.csi.openstack.org"}
@@ -47,6 +49,8 @@ _MIGRATED_DRIVERS = frozenset(
 """The CSI drivers whose attach limits also count in-tree volumes."""
 
 _EPHEMERAL_CLAIMS_ANNOTATION = "wavetank.dev/ephemeral-claims"
+"""The annotation of pods whose generic ephemeral volumes get claims in the model."""
+
 
 _CURRENT, _DEPRECATED = "topology.kubernetes.io/", "failure-domain.beta.kubernetes.io/"
 _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "region")]
@@ -149,9 +153,11 @@ def find_volume_conflict(
     if not pod.spec.rest.get("volumes"):
         return None
     neighbours = [each for each, name in placed if name == node.metadata.name]
-    own = _inline_disks(pod)
-    for disk, shares in (each for other in neighbours for each in _inline_disks(other).items()):
-        if disk in own and not (shares and own[disk]):
+    own_disks = _inline_disks(pod)
+    for disk, is_shareable in (
+        each for other in neighbours for each in _inline_disks(other).items()
+    ):
+        if disk in own_disks and not (is_shareable and own_disks[disk]):
             return f"another pod on the node uses the {disk[0]} volume {disk[-1]}"
     if storage is None:
         return None
@@ -186,16 +192,19 @@ def is_volume_fit_uncertain(
         volumes = (volume for each in pods for volume in each.spec.rest.get("volumes") or ())
         if _MIGRATED_DRIVERS & limits.keys() or any("ephemeral" in each for each in volumes):
             return True
-    options = _candidate_volumes(storage, pods, node)
+    candidates = _candidate_volumes(storage, pods, node)
+    # A greedy match may fail if a claim has fewer candidate volumes than there are claims that
+    # compete for them.
     return any(
-        len(options[claim.metadata.uid])
-        < sum(not each.isdisjoint(options[claim.metadata.uid]) for each in options.values())
+        len(candidates[claim.metadata.uid])
+        < sum(not each.isdisjoint(candidates[claim.metadata.uid]) for each in candidates.values())
         for claim in unbound_claims(storage, pod)
         if not storage.can_provision(claim, node)
     )
 
 
 def _find_claim_conflict(storage: StorageObjects, claim: Any, node: Node) -> str | None:
+    """Return why the claim cannot be used on the node, or None."""
     if claim.status.phase != "Bound":
         if not storage.waits_for_consumer(claim):
             return "is not bound, and does not wait for a consumer"
@@ -209,8 +218,9 @@ def _find_claim_conflict(storage: StorageObjects, claim: Any, node: Node) -> str
     labels = node.metadata.labels
     for key in _TOPOLOGY_LABELS if any(each in labels for each in _TOPOLOGY_LABELS) else ():
         wanted = volume.metadata.labels.get(key)
-        here = labels.get(key, labels.get(key.replace(_DEPRECATED, _CURRENT)))
-        if wanted and here not in wanted.split("__"):
+        node_value = labels.get(key, labels.get(key.replace(_DEPRECATED, _CURRENT)))
+        # The label of a volume in several zones joins them with two underscores.
+        if wanted and node_value not in wanted.split("__"):
             return f"has the volume {volume.metadata.name}, which is labelled {key}={wanted}"
     return None
 
@@ -230,18 +240,26 @@ def _has_too_few_volumes(
     storage: StorageObjects, pod: Pod, node: Node, others: Sequence[Pod]
 ) -> bool:
     """Return whether the claims that cannot be provisioned outnumber the volumes left for them."""
-    own = [e for e in unbound_claims(storage, pod) if not storage.can_provision(e, node)]
-    if not own:
+    claims = [e for e in unbound_claims(storage, pod) if not storage.can_provision(e, node)]
+    if not claims:
         return False
-    options = _candidate_volumes(storage, [pod], node)
-    theirs = _candidate_volumes(storage, others, node)
-    taken = {min(each) for uid, each in theirs.items() if len(each) == 1 and uid not in options}
-    left = [options[claim.metadata.uid] - taken for claim in own]
-    return not all(left) or len(frozenset[str]().union(*left)) < len(left)
+    candidates = _candidate_volumes(storage, [pod], node)
+    other_candidates = _candidate_volumes(storage, others, node)
+    # A volume is taken if it is the only candidate of another pod's claim.
+    taken = {
+        min(each)
+        for uid, each in other_candidates.items()
+        if len(each) == 1 and uid not in candidates
+    }
+    available = [candidates[claim.metadata.uid] - taken for claim in claims]
+    return not all(available) or len(frozenset[str]().union(*available)) < len(available)
 
 
 def _inline_disks(pod: Pod) -> dict[tuple[Any, ...], bool]:
-    """Return the disks that the pod names without a claim, and whether readers can share each."""
+    """Return the disks that the pod names without a claim, and whether each is shareable.
+
+    A disk is identified by its volume type followed by the values of its ``_DISK_ID_FIELDS``.
+    """
     disks: dict[tuple[Any, ...], bool] = {}
     for each in pod.spec.rest.get("volumes") or ():
         for source in filter(each.get, _DISK_ID_FIELDS):
@@ -252,6 +270,7 @@ def _inline_disks(pod: Pod) -> dict[tuple[Any, ...], bool]:
 
 
 def _attach_limits(storage: StorageObjects, node: Node) -> dict[str, float]:
+    """Return the most volumes that the node can attach, by CSI driver."""
     csi_node = storage.csi_nodes.get(node.metadata.name)
     drivers = (csi_node and csi_node.rest.get("spec", {}).get("drivers")) or ()
     return {each["name"]: (each.get("allocatable") or {}).get("count", inf) for each in drivers}

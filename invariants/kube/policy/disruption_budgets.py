@@ -1,6 +1,13 @@
 """A PodDisruptionBudget's status converges to its pods.
 
-Source: Kubernetes documentation (Disruptions). The status is compared with an independent count.
+The status is compared with an independent count. ``asleep`` is the value of ``missed_wakeups``: the
+budgets that real Kubernetes may also fail to sync. ``pdb_status_converges`` skips them. Each of the
+two known causes (anomalies) has an invariant of its own:
+
+- F20: a pod is relabelled out of a budget, which still counts it.
+- F21: a pod that several budgets select changes, and only one of them is updated.
+
+Source: Kubernetes documentation (Disruptions).
 """
 
 from __future__ import annotations
@@ -27,30 +34,30 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.requests import KeyValue
 
 
-def find_status_error(
+def find_budget_status_error(
     budget: PodDisruptionBudget, pods: list[Pod], now: int, evicted: Mapping[str, int]
 ) -> str:
     """Return what is wrong with the counts in the budget's status, or "" if nothing is."""
     status = budget.status
-    count = count_healthy(pods, evicted, now)
-    if status.current_healthy != count:
+    healthy = count_healthy(pods, evicted, now)
+    if status.current_healthy != healthy:
         return (
             f"currentHealthy={status.current_healthy}, but it covers "
-            f"{format_count(count, 'healthy pod')}"
+            f"{format_count(healthy, 'healthy pod')}"
         )
-    least = desired_healthy(budget, status.expected_pods)
-    if status.desired_healthy != least:
-        return f"desiredHealthy={status.desired_healthy}, but its spec requires {least}"
-    spare = max(0, count - least) if status.expected_pods else 0
-    if status.disruptions_allowed != spare:
-        return f"disruptionsAllowed={status.disruptions_allowed}; expected {spare}"
+    required = desired_healthy(budget, status.expected_pods)
+    if status.desired_healthy != required:
+        return f"desiredHealthy={status.desired_healthy}, but its spec requires {required}"
+    allowed = max(0, healthy - required) if status.expected_pods else 0
+    if status.disruptions_allowed != allowed:
+        return f"disruptionsAllowed={status.disruptions_allowed}; expected {allowed}"
     return ""
 
 
 def _all_owned_by_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
     owners = [controller_of(pod) for pod in pods]
-    sets = {rs.metadata.uid for rs in plane.objects("ReplicaSet")}
-    return all(owner is not None and owner.uid in sets for owner in owners)
+    replica_set_uids = {rs.metadata.uid for rs in plane.objects("ReplicaSet")}
+    return all(owner is not None and owner.uid in replica_set_uids for owner in owners)
 
 
 @eventually(
@@ -112,9 +119,9 @@ def _find_stale_budget_statuses(plane: ControlPlane, keys: set[str]) -> Iterator
                 f"generation={budget.metadata.generation}"
             )
             continue
-        wrong = find_status_error(budget, pods, plane.clock, status.disrupted_pods)
-        if wrong:
-            yield f"{name}: {wrong}"
+        error = find_budget_status_error(budget, pods, plane.clock, status.disrupted_pods)
+        if error:
+            yield f"{name}: {error}"
 
 
 def _has_budgets(plane: ControlPlane) -> bool:

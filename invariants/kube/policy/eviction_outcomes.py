@@ -1,5 +1,9 @@
 """Node drains finish.
 
+A real drain can be blocked forever, for example by a pod that two PodDisruptionBudgets select
+(anomaly F5). The trigger ``drain_is_obstructed`` returns the names of such nodes, which the
+invariant then exempts.
+
 Source: Kubernetes documentation (Safely Drain a Node).
 """
 
@@ -27,8 +31,13 @@ def _non_terminal_pods_on(plane: ControlPlane, node: str) -> list[Pod]:
 
 
 def _may_terminate_slowly(pod: Pod) -> bool:
-    graces = (pod.spec.termination_grace_period_seconds, pod.metadata.deletion_grace_period_seconds)
-    return bool(pod.metadata.finalizers) or any((each or 0) > LONG_GRACE_SECONDS for each in graces)
+    grace_periods = (
+        pod.spec.termination_grace_period_seconds,
+        pod.metadata.deletion_grace_period_seconds,
+    )
+    return bool(pod.metadata.finalizers) or any(
+        (each or 0) > LONG_GRACE_SECONDS for each in grace_periods
+    )
 
 
 @trigger("kube", sees=(Answered,), by=(KUBECTL,))
@@ -43,6 +52,7 @@ def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlan
         ):
             return False
         pod = after.object(Pod.kind, request.key)
+        # A missing pod, a conflict, an unavailable server and a timeout are not denials.
         is_denied = not response.ok and response.code not in (404, 409)
         return is_denied and pod is not None and (pod.spec.node_name,)
     if not isinstance(request, Get) or request.kind != Node.kind:

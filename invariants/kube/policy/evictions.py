@@ -1,7 +1,10 @@
 """The Eviction API: which evictions are allowed, charged to a budget or denied.
 
+An eviction is *charged* if it decrements the disruptionsAllowed of a PodDisruptionBudget. These
+rules are checked only if etcd is modelled as a single atomic store (``etcd is None``).
+
 Sources: Kubernetes documentation (API-initiated Eviction; Specifying a Disruption Budget) and
-``pkg/registry/core/pod/storage/eviction.go``. These rules are checked with the atomic store.
+``pkg/registry/core/pod/storage/eviction.go``.
 """
 
 from __future__ import annotations
@@ -53,13 +56,13 @@ def _expected_eviction_outcome(plane: ControlPlane, pod: Pod) -> tuple[str, str]
     return CHARGED if allowed > 0 else DENIED, f"{name} has disruptionsAllowed={allowed}"
 
 
-def _observed_eviction_outcome(seen: ApiEvent | Answered) -> str | None:
+def _observed_eviction_outcome(observation: ApiEvent | Answered) -> str | None:
     """Return what the first write or response of an eviction shows, if it shows anything."""
-    if isinstance(seen, ApiEvent):
-        return CHARGED if seen.kind == PodDisruptionBudget.kind else FREE
-    response = seen.response
-    is_about_budgets = "budget" in response.message.lower()
-    return DENIED if response.code == 429 or (response.code == 500 and is_about_budgets) else None
+    if isinstance(observation, ApiEvent):
+        return CHARGED if observation.kind == PodDisruptionBudget.kind else FREE
+    response = observation.response
+    mentions_budget = "budget" in response.message.lower()
+    return DENIED if response.code == 429 or (response.code == 500 and mentions_budget) else None
 
 
 @transition(
@@ -80,21 +83,24 @@ def eviction_decision_follows_pdb(
     policy permits. It is denied if several budgets select the pod, or if its budget is exhausted
     or has a stale status.
     """
-    seen = observed[0]
-    request = seen.request
+    observation = observed[0]
+    request = observation.request
     if not isinstance(request, Evict) or after.etcd is not None:
         return
     if isinstance(action, ReceiveAnswer) or is_in_flight(before, request):
         return  # its handler read the pod in an earlier step
-    if isinstance(seen, Answered) and (
+    if isinstance(observation, Answered) and (
         was_request_rejected_by_fault(before, after) or was_response_lost(before, after)
     ):
         return  # the response is the fault's, not the handler's
-    pod, outcome = before.object(Pod.kind, request.key), _observed_eviction_outcome(seen)
+    pod, outcome = before.object(Pod.kind, request.key), _observed_eviction_outcome(observation)
     if pod is not None and outcome is not None:
-        expected, why = _expected_eviction_outcome(before, pod)
+        expected, reason = _expected_eviction_outcome(before, pod)
         if outcome != expected:
-            yield f"{seen.sentence()}: the eviction was {outcome}, but must be {expected}: {why}"
+            yield (
+                f"{observation.sentence()}: the eviction was "
+                f"{outcome}, but must be {expected}: {reason}"
+            )
 
 
 @ghost(
@@ -151,29 +157,31 @@ def eviction_decrements_disruptions_allowed(
     The same write adds the pod to disruptedPods. This holds even if the pod becomes ready, or the
     budget's status changes, while the eviction is being handled.
     """
-    for seen in observed if after.etcd is None else ():
-        request = seen.request
+    for event in observed if after.etcd is None else ():
+        request = event.request
         if not isinstance(request, Evict):
             continue
-        if seen.kind == PodDisruptionBudget.kind:
-            was, now = seen.before.status, seen.obj.status
-            if not 0 <= now.disruptions_allowed == was.disruptions_allowed - 1:
+        if event.kind == PodDisruptionBudget.kind:
+            old, new = event.before.status, event.obj.status
+            if not 0 <= new.disruptions_allowed == old.disruptions_allowed - 1:
                 yield (
-                    f"{seen.sentence()}: an eviction changed disruptionsAllowed from "
-                    f"{was.disruptions_allowed} to {now.disruptions_allowed}; it must be positive "
+                    f"{event.sentence()}: an eviction changed disruptionsAllowed from "
+                    f"{old.disruptions_allowed} to {new.disruptions_allowed}; it must be positive "
                     "and drop by exactly 1"
                 )
-            if request.key.partition("/")[2] not in now.disrupted_pods:
-                yield f"{seen.sentence()}: the evicted pod {request.key} is not in disruptedPods"
+            if request.key.partition("/")[2] not in new.disrupted_pods:
+                yield f"{event.sentence()}: the evicted pod {request.key} is not in disruptedPods"
             continue
-        pod = seen.before
-        if seen.key in paid or seen.verb != "updated":
+        pod = event.before
+        # paid holds the pods whose eviction an earlier write has already charged.
+        if event.key in paid or event.verb != "updated":
             continue
-        if not isinstance(raced, bool) and seen.key in raced:
+        # raced holds the pods whose labels or budgets changed during their eviction.
+        if not isinstance(raced, bool) and event.key in raced:
             continue
         if is_ready(pod) and pod.status.phase == "Running" and not is_deleting(pod):
             for budget in _budgets_of(before, pod)[:1]:
                 yield (
-                    f"{seen.sentence()}: the pod was evicted without decrementing "
+                    f"{event.sentence()}: the pod was evicted without decrementing "
                     f"disruptionsAllowed of PodDisruptionBudget {key_of(budget)}"
                 )

@@ -1,4 +1,7 @@
-"""ResourceQuotas: admission never exceeds a quota, and its status converges to actual usage.
+"""ResourceQuotas: admission never exceeds a quota, and its status converges to usage.
+
+Admission *charges* a quota by raising its ``status.used`` before the object is stored. A *direct*
+write is a request for the ResourceQuota itself, from its controller or a user.
 
 Source: Kubernetes documentation (Resource Quotas).
 """
@@ -55,17 +58,17 @@ def quota_usage_never_raised_above_hard_limit(
 
     Direct writes to the ResourceQuota may report higher usage.
     """
-    for seen in observed:
-        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or _is_direct_quota_write(
-            seen.request
+    for event in observed:
+        if (event.kind, event.verb) != (ResourceQuota.kind, "updated") or _is_direct_quota_write(
+            event.request
         ):
             continue
-        hard, used = (seen.obj.status.rest.get(name) or {} for name in ("hard", "used"))
-        used_before = seen.before.status.rest.get("used") or {}
+        hard, used = (event.obj.status.rest.get(name) or {} for name in ("hard", "used"))
+        used_before = event.before.status.rest.get("used") or {}
         for name in (each for each in used if each in hard and used[each] != used_before.get(each)):
             if parse_quantity(str(used[name]), 1000) > parse_quantity(str(hard[name]), 1000):
                 yield (
-                    f"{seen.sentence()}: usage of {name} is now {used[name]}, above the hard "
+                    f"{event.sentence()}: usage of {name} is now {used[name]}, above the hard "
                     f"limit of {hard[name]}"
                 )
 
@@ -78,29 +81,31 @@ def _is_enforced(plane: ControlPlane, quota: ResourceQuota) -> bool:
     """Return whether the quota has no scopes and is in the watch cache of every API server."""
     if quota.spec.rest.get("scopes") or quota.spec.rest.get("scopeSelector"):
         return False
-    known = (each.get(key_of(quota)) for each in watch_cache_contents(plane, quota.kind).values())
-    return all(each is not None and each.obj.metadata.uid == quota.metadata.uid for each in known)
+    cached = (each.get(key_of(quota)) for each in watch_cache_contents(plane, quota.kind).values())
+    return all(each is not None and each.obj.metadata.uid == quota.metadata.uid for each in cached)
 
 
 def _is_limited_by(quota: ResourceQuota, obj: Any) -> bool:
     """Return whether the quota limits the count of the object's kind, or what it requests."""
-    row = kind_by_name(obj.kind)
-    names = {f"count/{row.plural}.{row.group}".removesuffix(".")}
+    kind_info = kind_by_name(obj.kind)
+    entries = {f"count/{kind_info.plural}.{kind_info.group}".removesuffix(".")}
     if obj.kind in ("Pod", "Service", "PersistentVolumeClaim", "ConfigMap", "Secret"):
-        names.add(row.plural)
+        entries.add(kind_info.plural)
     if isinstance(obj, Pod) and obj.spec.resources is None:
         requested = (n for n in ("cpu", "memory") for c in obj.spec.containers if c.requests.get(n))
-        names.update(prefix + name for name in requested for prefix in ("", "requests."))
+        entries.update(prefix + name for name in requested for prefix in ("", "requests."))
     hard = quota.status.rest.get("hard") or ()
-    return quota.metadata.namespace == obj.metadata.namespace and not names.isdisjoint(hard)
+    return quota.metadata.namespace == obj.metadata.namespace and not entries.isdisjoint(hard)
 
 
 def _initial_allowances(plane: ControlPlane) -> CreationAllowances:
+    """Allow one creation for each request in flight, which may have passed admission."""
     quotas = (each for each in plane.objects(ResourceQuota.kind) if _is_enforced(plane, each))
     return FrozenMap(dict.fromkeys(map(key_of, quotas), len(requests_in_flight(plane))))
 
 
 def _limiting_quotas(charges: CreationAllowances, plane: ControlPlane, obj: Any) -> Iterator[str]:
+    """Yield the keys of the tracked quotas that limit this object."""
     for key in charges:
         quota = plane.object(ResourceQuota.kind, key)
         if quota is not None and _is_limited_by(quota, obj):
@@ -122,18 +127,22 @@ def unused_charges(
         return charges.update(
             {key: charges[key] - 1 for key in _limiting_quotas(charges, before, seen.obj)}
         )
-    others = sum(each is not seen.request for each in requests_in_flight(before))
+    other_requests = sum(each is not seen.request for each in requests_in_flight(before))
     if not _is_direct_quota_write(seen.request):
-        count = min(1 + others, max(1, _largest_usage_increase(seen)))
+        # One write charges at least one request, and at most all that are in flight.
+        count = min(1 + other_requests, max(1, _largest_usage_increase(seen)))
         return charges.set(seen.key, charges[seen.key] + count) if seen.key in charges else charges
     if seen.verb == "deleted" or not _is_enforced(before, seen.obj):
         return charges.discard(seen.key)
-    return charges.set(seen.key, others)
+    return charges.set(seen.key, other_requests)
 
 
-def _largest_usage_increase(seen: ApiEvent) -> int:
-    was, now = quota_amounts(seen.before or seen.obj, "used"), quota_amounts(seen.obj, "used")
-    return max((amount - was.get(name, 0) for name, amount in now.items()), default=0)
+def _largest_usage_increase(event: ApiEvent) -> int:
+    old_used, new_used = (
+        quota_amounts(event.before or event.obj, "used"),
+        quota_amounts(event.obj, "used"),
+    )
+    return max((amount - old_used.get(name, 0) for name, amount in new_used.items()), default=0)
 
 
 @transition(
@@ -155,11 +164,11 @@ def quota_is_charged_before_object_creation(
     No charge exceeds the limit, so admitted objects exceed it only if the controller or a user has
     written too low a usage. Quotas with scopes are not checked.
     """
-    for seen in observed if charges else ():
-        for key in _limiting_quotas(charges, before, seen.obj) if seen.verb == "created" else ():
+    for event in observed if charges else ():
+        for key in _limiting_quotas(charges, before, event.obj) if event.verb == "created" else ():
             if charges[key] < 0:
                 yield (
-                    f"{seen.sentence()} without a charge to ResourceQuota {key}, which can now be "
+                    f"{event.sentence()} without a charge to ResourceQuota {key}, which can now be "
                     "exceeded"
                 )
 
@@ -209,17 +218,28 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
     (``endpoints/handlers/create.go``). A controller that keeps retrying such a create therefore
     inflates the usage again after each recalculation. That quota is exempt.
     """
-    charged = partial(_objects_as_charged, plane)
+    list_charged = partial(_objects_as_charged, plane)
     for quota in plane.objects(ResourceQuota.kind):
         yield from (
-            with_subject(key_of(quota), why) for why in find_quota_status_errors(quota, charged)
+            with_subject(key_of(quota), why)
+            for why in find_quota_status_errors(quota, list_charged)
         )
 
 
 def _objects_as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
-    """Yield the objects. The real controller takes an overdue pod for ended (``QuotaV1Pod``)."""
-    expires = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
+    """Yield the objects of a kind as the quota controller counts them.
+
+    The real controller treats a pod that is overdue for deletion as terminal (``QuotaV1Pod``).
+    """
+    pods_expire = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
     for obj in plane.objects(kind):
-        due, grace = obj.metadata.deletion_timestamp, obj.metadata.deletion_grace_period_seconds
-        is_overdue = expires and due is not None and plane.clock >= due + (grace or 0)
+        deletion_time, grace = (
+            obj.metadata.deletion_timestamp,
+            obj.metadata.deletion_grace_period_seconds,
+        )
+        is_overdue = (
+            pods_expire
+            and deletion_time is not None
+            and plane.clock >= deletion_time + (grace or 0)
+        )
         yield evolve(obj, status=evolve(obj.status, phase="Failed")) if is_overdue else obj

@@ -26,14 +26,15 @@ from wavetank.model.interface import Action
 QUOTA_KIND = "ResourceQuota"
 
 
-def _changes_spec(seen: ApiEvent) -> bool:
-    was, now = getattr(seen.before, "spec", None), getattr(seen.obj, "spec", None)
-    return seen.before is None or (was is not now and was != now)
+def _changes_spec(event: ApiEvent) -> bool:
+    old_spec, new_spec = getattr(event.before, "spec", None), getattr(event.obj, "spec", None)
+    return event.before is None or (old_spec is not new_spec and old_spec != new_spec)
 
 
 def _is_known_to_admission(plane: ControlPlane, quota: Any) -> bool:
-    sent = (each.get(key_of(quota)) for each in watch_cache_contents(plane, QUOTA_KIND).values())
-    return all(each is not None and each.obj == quota for each in sent)
+    """Return whether every API server's watch cache has this version of the quota."""
+    cached = (each.get(key_of(quota)) for each in watch_cache_contents(plane, QUOTA_KIND).values())
+    return all(each is not None and each.obj == quota for each in cached)
 
 
 @transition(
@@ -57,9 +58,9 @@ def quota_rejects_writes_over_its_limit(
     received the quota's current status.
     """
     for quota in before.objects(QUOTA_KIND):
-        for seen in observed:
-            increase = usage_increase(quota, seen.before, seen.obj)
-            if not increase or is_in_flight(before, seen.request):
+        for event in observed:
+            increase = usage_increase(quota, event.before, event.obj)
+            if not increase or is_in_flight(before, event.request):
                 continue
             used, hard = quota_amounts(quota, "used"), quota_amounts(quota, "hard")
             for name, amount in increase.items():
@@ -67,6 +68,6 @@ def quota_rejects_writes_over_its_limit(
                     before, quota
                 ):
                     yield (
-                        f"{seen.sentence()}, although it exceeds ResourceQuota {key_of(quota)}: "
+                        f"{event.sentence()}, although it exceeds ResourceQuota {key_of(quota)}: "
                         f"{name} rises by {amount} from {used.get(name, 0)}, above {hard[name]}"
                     )

@@ -1,8 +1,11 @@
-"""The scheduler binds pods only where their constraints hold, and preempts only as documented.
+"""The scheduler binds pods only where they fit, and preempts only as documented.
+
+A decision is checked against the stored objects. It is still accepted if it is right for the
+objects that were delivered to the scheduler. ``overtaken`` holds the processes that received an
+event in the middle of a sync; their decisions are not checked (see ``oracle/stale_decisions.py``).
 
 Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes; Pod Topology
-Spread Constraints; Pod Priority and Preemption). A decision is judged by the stored objects, and
-excused if it is right for those that were delivered to the scheduler.
+Spread Constraints; Pod Priority and Preemption).
 """
 
 from __future__ import annotations
@@ -84,8 +87,8 @@ def _unfit_reason(objects: Sequence[Any], key: str, node: str) -> str | None:
     placed = [
         (p, p.spec.node_name) for p in pods.values() if p.spec.node_name and not is_terminal(p)
     ]
-    used = [claims.get(each) for each in claim_keys(pods[key])]
-    if used and all(each and each.status.phase == "Bound" for each in used):
+    pod_claims = [claims.get(each) for each in claim_keys(pods[key])]
+    if pod_claims and all(each and each.status.phase == "Bound" for each in pod_claims):
         storage = StorageObjects(*(_objects_by_key(objects, kind) for kind in _STORAGE_KINDS))
         if conflict := find_volume_conflict(storage, pods[key], nodes[node], placed):
             return conflict
@@ -112,13 +115,13 @@ def _may_wait_for_provisioning(plane: ControlPlane, pod: Pod) -> bool:
     )
 
 
-def _may_assume_other_pods(plane: ControlPlane, seen: Bound, sent: Sequence[Any]) -> bool:
-    """Return whether the scheduler may count a pod on a node where it was not sent as bound."""
-    others = [each for each in _unbound_pods(sent) if key_of(each) != seen.pod]
-    return (bool(others) and len(awaited_requests(plane, seen.by)) > 1) or any(
+def _may_assume_other_pods(plane: ControlPlane, binding: Bound, delivered: Sequence[Any]) -> bool:
+    """Return whether the scheduler may have assumed a pod that it still sees as unbound."""
+    others = [each for each in _unbound_pods(delivered) if key_of(each) != binding.pod]
+    return (bool(others) and len(awaited_requests(plane, binding.by)) > 1) or any(
         plane.object(Pod.kind, key_of(each)) != each
         or _may_wait_for_provisioning(plane, each)
-        or is_blocked_by_custom_plugin(plane, seen.by, each)
+        or is_blocked_by_custom_plugin(plane, binding.by, each)
         for each in others
     )
 
@@ -143,19 +146,23 @@ def pod_bindings_satisfy_scheduling_constraints(
     constraints and bound volumes. A pod whose binding is under way may satisfy another's affinity
     or spread.
     """
-    for seen in observed:
-        if not is_scheduler(seen.by) or not decided_on_delivered_state(before, seen.by, overtaken):
+    for binding in observed:
+        if not is_scheduler(binding.by) or not decided_on_delivered_state(
+            before, binding.by, overtaken
+        ):
             continue
-        reason = _unfit_reason(_stored_scheduling_objects(before), seen.pod, seen.node)
+        reason = _unfit_reason(_stored_scheduling_objects(before), binding.pod, binding.node)
         if reason is None:
             continue
-        pod, sent = before.object(Pod.kind, seen.pod), delivered_objects(before, seen.by)
+        pod, delivered = before.object(Pod.kind, binding.pod), delivered_objects(before, binding.by)
         if _may_wait_for_provisioning(before, pod) or not _has_standard_filters(before, pod):
             continue
-        known = _unfit_reason(sent, seen.pod, seen.node)
-        depends_on_others = known in (AFFINITY_NOT_MET, MAX_SKEW_EXCEEDED)
-        if known and not (depends_on_others and _may_assume_other_pods(before, seen, sent)):
-            yield f"{seen.sentence()}, although it does not fit there: {reason}"
+        cached_reason = _unfit_reason(delivered, binding.pod, binding.node)
+        depends_on_others = cached_reason in (AFFINITY_NOT_MET, MAX_SKEW_EXCEEDED)
+        if cached_reason and not (
+            depends_on_others and _may_assume_other_pods(before, binding, delivered)
+        ):
+            yield f"{binding.sentence()}, although it does not fit there: {reason}"
 
 
 @transition(
@@ -174,15 +181,20 @@ def preemption_requires_higher_priority_pending_pod(
     overtaken: frozenset[str],
 ) -> Iterator[str]:
     """The scheduler preempts a pod only while a pod of higher priority is pending."""
-    for seen in observed:
-        if not decided_on_delivered_state(before, seen.by, overtaken):
+    for deletion in observed:
+        if not decided_on_delivered_state(before, deletion.by, overtaken):
             continue
-        pending = _unbound_pods((*before.objects(Pod.kind), *delivered_objects(before, seen.by)))
-        versions = filter(None, (seen.before, last_delivered(before, seen.by, Pod.kind, seen.key)))
+        pending = _unbound_pods(
+            (*before.objects(Pod.kind), *delivered_objects(before, deletion.by))
+        )
+        versions = filter(
+            None, (deletion.before, last_delivered(before, deletion.by, Pod.kind, deletion.key))
+        )
         priority = min(each.spec.priority for each in versions)
         if all(each.spec.priority <= priority for each in pending):
             yield (
-                f"{seen.by} preempted pod {seen.key} of priority {priority}, although no pending "
+                f"{deletion.by} preempted pod {deletion.key} "
+                f"of priority {priority}, although no pending "
                 "pod has a higher priority"
             )
 
@@ -206,7 +218,9 @@ def _find_avoidable_pdb_violation(objects: Sequence[Any], victims: Sequence[Pod]
     if spec.rest.get("volumes") or spec.rest.get("resourceClaims"):
         return None
     pods = _objects_by_key(objects, Pod.kind)
-    counted = [pods[key] for key in map(key_of, victims) if key in pods]
+    known_victims = [pods[key] for key in map(key_of, victims) if key in pods]
+    # As in the scheduler, an empty selector, a pod without labels and a pod in disruptedPods do not
+    # count against a budget.
     violated = [
         key
         for key, budget in budgets.items()
@@ -214,13 +228,15 @@ def _find_avoidable_pdb_violation(objects: Sequence[Any], victims: Sequence[Pod]
         and budget.status.disruptions_allowed
         < sum(
             bool(each.metadata.labels) and each.metadata.name not in budget.status.disrupted_pods
-            for each in pods_covered_by(budget, counted)
+            for each in pods_covered_by(budget, known_victims)
         )
     ]
-    lower = [each for each in pods.values() if each.spec.priority < spec.priority]
-    free = [p for p in lower if not any(pods_covered_by(b, (p,)) for b in budgets.values())]
+    lower_priority = [each for each in pods.values() if each.spec.priority < spec.priority]
+    unprotected = [
+        p for p in lower_priority if not any(pods_covered_by(b, (p,)) for b in budgets.values())
+    ]
     for node in _objects_by_key(objects, Node.kind) if violated else ():
-        removed = {id(each) for each in free if each.spec.node_name == node}
+        removed = {id(each) for each in unprotected if each.spec.node_name == node}
         if not _unfit_reason([o for o in objects if id(o) not in removed], key_of(pod), node):
             return (
                 f"this violates PodDisruptionBudget {violated[0]}, although pod {key_of(pod)} "
@@ -249,20 +265,24 @@ def preemption_violates_pdb_only_as_last_resort(
     This is checked while one pod is pending, so that the preemptor is known, and with the default
     scheduler configuration.
     """
-    for seen in observed:
-        if before.config.schedulers or not decided_on_delivered_state(before, seen.by, overtaken):
+    for deletion in observed:
+        if before.config.schedulers or not decided_on_delivered_state(
+            before, deletion.by, overtaken
+        ):
             continue
-        victims = [seen.before] + [
+        # Include earlier victims on this node whose deletion the scheduler has not seen yet.
+        victims = [deletion.before] + [
             each
             for each in before.objects(Pod.kind)
-            if each.spec.node_name == seen.before.spec.node_name and each.metadata.uid != seen.uid
+            if each.spec.node_name == deletion.before.spec.node_name
+            and each.metadata.uid != deletion.uid
             if is_deleting(each) and _is_preempted(each)
-            if (sent := last_delivered(before, seen.by, Pod.kind, key_of(each)))
-            if not is_deleting(sent)
+            if (delivered := last_delivered(before, deletion.by, Pod.kind, key_of(each)))
+            if not is_deleting(delivered)
         ]
         why = _find_avoidable_pdb_violation(_stored_scheduling_objects(before), victims)
-        if why and _find_avoidable_pdb_violation(delivered_objects(before, seen.by), victims):
-            yield f"{seen.by} preempted pod {seen.key}: {why}"
+        if why and _find_avoidable_pdb_violation(delivered_objects(before, deletion.by), victims):
+            yield f"{deletion.by} preempted pod {deletion.key}: {why}"
 
 
 @eventually(
@@ -290,9 +310,9 @@ def scheduler_eventually_preempts_for_pending_pod(plane: ControlPlane) -> Iterat
             continue  # only an attempt to preempt clears a nomination, such as one from a user
         if nominated := pod.status.nominated_node_name:
             yield f"pod {key} is still Pending and nominated for node {nominated}"
-        lower = [p for p in pods if p.spec.node_name and p.spec.priority < spec.priority]
-        for node in sorted({each.spec.node_name for each in lower}):
-            victims = {id(each) for each in lower if each.spec.node_name == node}
+        lower_priority = [p for p in pods if p.spec.node_name and p.spec.priority < spec.priority]
+        for node in sorted({each.spec.node_name for each in lower_priority}):
+            victims = {id(each) for each in lower_priority if each.spec.node_name == node}
             remaining = [
                 each for each in _stored_scheduling_objects(plane) if id(each) not in victims
             ]

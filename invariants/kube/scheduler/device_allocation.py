@@ -39,7 +39,11 @@ _DRA_DOCS = "Kubernetes documentation: Dynamic Resource Allocation"
 _VERSION_TRACKED_KINDS = (CLASS, SLICE, Node.kind)
 
 _MAX_LATE_GRANTS = 2
-"""One each from the scheduler and the controller, which may not yet know that the pod has ended."""
+"""How often a claim may be created or reserved for a pod that has already finished.
+
+The scheduler and the ResourceClaim controller may each do so once, before they see that the pod has
+ended.
+"""
 
 ApiEvents = tuple[ApiEvent, ...]
 
@@ -86,18 +90,24 @@ def allocations_missed_at_restart(
     """Each claim's UID and device that a restarted scheduler's first list does not show."""
     if not _is_scheduler_up(after):
         return missed
+    # Sets of (claim UID, device): in the store, and in the scheduler's first list.
     stored, listed = (
-        {(e.metadata.uid, d) for e in some if e.kind == CLAIM for d in devices.exclusive_devices(e)}
-        for some in (after.objects(CLAIM), delivered_objects(after, SCHEDULER_PROCESS))
+        {
+            (e.metadata.uid, d)
+            for e in objects
+            if e.kind == CLAIM
+            for d in devices.exclusive_devices(e)
+        }
+        for objects in (after.objects(CLAIM), delivered_objects(after, SCHEDULER_PROCESS))
     )
     return missed | (stored - listed)
 
 
 def _newly_allocated_claims(observed: ApiEvents) -> Iterator[Any]:
-    for seen in observed:
-        is_new = seen.verb == "updated" and allocation_of(seen.obj) != allocation_of(seen.before)
-        if is_new and allocation_of(seen.obj):
-            yield seen.obj
+    for event in observed:
+        is_new = event.verb == "updated" and allocation_of(event.obj) != allocation_of(event.before)
+        if is_new and allocation_of(event.obj):
+            yield event.obj
 
 
 @transition(
@@ -151,35 +161,36 @@ def device_allocation_matches_request(
     for claim in _newly_allocated_claims(observed):
         for request in devices.device_requests_of(claim):
             name, results = string_field(request, "name"), devices.allocation_results(claim)
-            own = [e for e in results if string_field(e, "request").partition("/")[0] == name]
-            chosen = {string_field(each, "request").partition("/")[2] for each in own}
-            way = next(
+            # A result names its request as "request" or "request/subrequest".
+            allocated = [e for e in results if string_field(e, "request").partition("/")[0] == name]
+            subrequests = {string_field(each, "request").partition("/")[2] for each in allocated}
+            alternative = next(
                 (
                     e
                     for e in devices.request_alternatives(request)
-                    if {string_field(e, "name")} == chosen
+                    if {string_field(e, "name")} == subrequests
                 ),
                 None,
             )
-            about = f"request {name} of ResourceClaim {key_of(claim)}"
-            if not way or (
-                way.get("allocationMode") != "All"
-                and len(own) != devices.requested_device_count(way)
+            subject = f"request {name} of ResourceClaim {key_of(claim)}"
+            if not alternative or (
+                alternative.get("allocationMode") != "All"
+                and len(allocated) != devices.requested_device_count(alternative)
             ):
-                yield f"{about} is allocated the wrong number of devices: {len(own)}"
+                yield f"{subject} is allocated the wrong number of devices: {len(allocated)}"
                 continue
-            wanted = string_field(way, "deviceClassName")
-            classes = [e for e in versions if e.kind == CLASS and e.metadata.name == wanted]
+            class_name = string_field(alternative, "deviceClassName")
+            classes = [e for e in versions if e.kind == CLASS and e.metadata.name == class_name]
             selected = {
                 device
                 for device, spec, fields in devices.published_devices(versions)
                 if any(
-                    False not in devices.device_selector_results(way, e, spec, fields)
+                    False not in devices.device_selector_results(alternative, e, spec, fields)
                     for e in classes
                 )
             }
-            for device in sorted({*map(devices.device_id, own)} - selected):
-                yield f"{about} gets {device}, which is no published {wanted} that it selects"
+            for device in sorted({*map(devices.device_id, allocated)} - selected):
+                yield f"{subject} gets {device}, which is no published {class_name} that it selects"
 
 
 @transition(
@@ -197,9 +208,9 @@ def pod_is_bound_only_with_its_devices(
     versions: tuple[Any, ...],
 ) -> Iterator[str]:
     """When a pod is bound, its claims are allocated, reserved for it, and usable on its node."""
-    for seen in (each for each in observed if is_scheduler(each.by)):
-        nodes = [e for e in versions if e.kind == Node.kind and e.metadata.name == seen.node]
-        in_reach = {
+    for binding in (each for each in observed if is_scheduler(each.by)):
+        nodes = [e for e in versions if e.kind == Node.kind and e.metadata.name == binding.node]
+        accessible = {
             name
             for name, spec, fields in devices.published_devices(versions)
             if any(
@@ -208,15 +219,18 @@ def pod_is_bound_only_with_its_devices(
                 for e in nodes
             )
         }
-        pod = after.object(Pod.kind, seen.pod)
+        pod = after.object(Pod.kind, binding.pod)
         for entry, claim in devices.resource_claims_of(after, pod) if pod else ():
-            about = f"{seen.sentence()}, although its claim {string_field(entry, 'name')}"
+            prefix = f"{binding.sentence()}, although its claim {string_field(entry, 'name')}"
             if claim is None or not allocation_of(claim):
-                yield f"{about} is not allocated"
-            elif seen.uid not in reserving_pods(claim):
-                yield f"{about} is not reserved for it"
-            elif far := {*map(devices.device_id, devices.allocation_results(claim))} - in_reach:
-                yield f"{about} has the device {min(far)}, which that node cannot reach"
+                yield f"{prefix} is not allocated"
+            elif binding.uid not in reserving_pods(claim):
+                yield f"{prefix} is not reserved for it"
+            elif (
+                inaccessible := {*map(devices.device_id, devices.allocation_results(claim))}
+                - accessible
+            ):
+                yield f"{prefix} has the device {min(inaccessible)}, which that node cannot reach"
 
 
 @transition(
@@ -235,17 +249,18 @@ def claim_in_use_stays_allocated(
     by_hand: frozenset[str],
 ) -> Iterator[str]:
     """A claim keeps its devices until the pods that were scheduled with it have finished."""
+    # by_hand holds the UIDs of pods that were created with a nodeName, and so never scheduled.
     pods = [
         e for e in _unfinished_pods(after) if e.spec.node_name and e.metadata.uid not in by_hand
     ]
-    for seen in (each for each in observed if each.before and allocation_of(each.before)):
-        if allocation_of(seen.obj) != allocation_of(seen.before):
+    for event in (each for each in observed if each.before and allocation_of(each.before)):
+        if allocation_of(event.obj) != allocation_of(event.before):
             for pod in pods:
                 if any(
-                    claim == seen.before for _, claim in devices.resource_claims_of(before, pod)
+                    claim == event.before for _, claim in devices.resource_claims_of(before, pod)
                 ):
                     yield (
-                        f"{seen.by} deallocated ResourceClaim {seen.key}, although pod "
+                        f"{event.by} deallocated ResourceClaim {event.key}, although pod "
                         f"{key_of(pod)} uses it on node {pod.spec.node_name}"
                     )
 
@@ -264,13 +279,16 @@ def claims_given_to_finished_pods(
     return (*given, *_grants_to_finished_pods(after, seen)) if seen.kind == CLAIM else given
 
 
-def _grants_to_finished_pods(plane: ControlPlane, seen: ApiEvent) -> list[tuple[str, str]]:
-    """Return an entry for each finished pod for which a write creates or reserves the claim."""
-    metadata = seen.obj.metadata
-    if seen.verb == "created":
+def _grants_to_finished_pods(plane: ControlPlane, event: ApiEvent) -> list[tuple[str, str]]:
+    """Return the finished pods for which this write creates or reserves the claim.
+
+    Each entry is (pod UID, the claim's generateName or else its name).
+    """
+    metadata = event.obj.metadata
+    if event.verb == "created":
         uids = {each.uid for each in metadata.owner_references}
     else:
-        uids = reserving_pods(seen.obj).keys() - reserving_pods(seen.before or seen.obj).keys()
+        uids = reserving_pods(event.obj).keys() - reserving_pods(event.before or event.obj).keys()
     finished = (each.metadata.uid for each in plane.objects(Pod.kind) if is_terminal(each))
     return [(uid, metadata.generate_name or metadata.name) for uid in finished if uid in uids]
 
@@ -291,14 +309,15 @@ def finished_pod_stops_getting_claims(
     given: tuple[tuple[str, str], ...],
 ) -> Iterator[str]:
     """A claim is not reserved or created again and again for a pod that has finished."""
-    for seen in observed:
-        for grant in _grants_to_finished_pods(after, seen):
+    for event in observed:
+        for grant in _grants_to_finished_pods(after, event):
             if (count := given.count(grant)) > _MAX_LATE_GRANTS:
-                verb = "created" if seen.verb == "created" else "reserved"
-                yield f"{seen.by} has {verb} a claim {count} times for a finished pod: {seen.key}"
+                verb = "created" if event.verb == "created" else "reserved"
+                yield f"{event.by} has {verb} a claim {count} times for a finished pod: {event.key}"
 
 
 def _unfinished_pods(plane: ControlPlane) -> list[Pod]:
+    """Return the non-terminal pods, except those that are deleted before being bound."""
     pods = (each for each in plane.objects(Pod.kind) if not is_terminal(each))
     return [each for each in pods if each.spec.node_name or not is_deleting(each)]
 

@@ -1,11 +1,21 @@
 """Pod placement: bound pods satisfy the filters, and pods that fit are eventually bound.
 
-Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes). The API server
-does not validate a binding, so the stored state satisfies the filters only if one scheduler knows
-of every binding. The ghost variables track the bindings that it may have missed.
+The API server does not validate a binding, so the stored state satisfies the filters only if one
+scheduler knows of every binding. Ghost variables track the exceptions. The invariants receive them
+as these parameters, which are sets of pod UIDs except for ``changes``:
 
-z3 is used only in recovery, and an independent checker verifies its results. Fragmentation is
-not a violation: the scheduler does not move running pods to fit a pending one.
+- ``by_hand``: ``pods_created_with_node_name``.
+- ``missed``: ``bindings_missed_at_restart``.
+- ``unawares``: ``bindings_with_lost_response``.
+- ``forgotten``: ``pods_restartable_from_stale_status``.
+- ``unlabelled``: ``pods_unlabelled_before_binding_seen``.
+- ``enlarged``: ``enlarged_pods``.
+- ``changes``: ``changed_by_users``.
+
+z3 is used only in recovery, and an independent checker verifies its results. Fragmentation is not a
+violation: the scheduler does not move running pods to fit a pending one.
+
+Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes).
 """
 
 from __future__ import annotations
@@ -87,12 +97,12 @@ def scheduler_eventually_binds_pod_that_fits(plane: ControlPlane) -> Iterator[st
 
 
 def _initial_prebound_pod_uids(plane: ControlPlane) -> frozenset[str]:
-    found = (
+    pods = (
         plane.object(Pod.kind, key_of(obj))
         for obj in plane.config.objects
         if isinstance(obj, Pod) and obj.spec.node_name
     )
-    return frozenset(pod.metadata.uid for pod in found if pod is not None)
+    return frozenset(pod.metadata.uid for pod in pods if pod is not None)
 
 
 @ghost(
@@ -123,8 +133,13 @@ def bindings_missed_at_restart(
     if not _is_scheduler_up(after):
         return uids
     listed = delivered_objects(after, SCHEDULER_PROCESS)
-    shown = {each.metadata.uid for each in listed if isinstance(each, Pod) and each.spec.node_name}
-    return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
+    listed_as_bound = {
+        each.metadata.uid for each in listed if isinstance(each, Pod) and each.spec.node_name
+    }
+    return (
+        uids
+        | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - listed_as_bound
+    )
 
 
 @ghost(
@@ -159,9 +174,11 @@ def pods_unlabelled_before_binding_seen(
         return uids
     if not seen.before.metadata.labels or not has_process(after, SCHEDULER_PROCESS):
         return uids
-    shown = last_delivered(after, SCHEDULER_PROCESS, Pod.kind, seen.key)
-    is_shown_bound = shown is not None and shown.metadata.uid == seen.uid and shown.spec.node_name
-    return uids if is_shown_bound else uids | {seen.uid}
+    cached = last_delivered(after, SCHEDULER_PROCESS, Pod.kind, seen.key)
+    is_cached_as_bound = (
+        cached is not None and cached.metadata.uid == seen.uid and cached.spec.node_name
+    )
+    return uids if is_cached_as_bound else uids | {seen.uid}
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(Node.kind, Pod.kind))
@@ -175,12 +192,12 @@ def changed_by_users(
     """
     if seen.verb != "updated" or seen.kind not in (Node.kind, Pod.kind):
         return changes
-    was, now, found = seen.before, seen.obj, set()
-    if now.metadata.labels != was.metadata.labels:
-        found.add(f"{seen.kind.lower()} labels" if now.metadata.labels else "no labels")
-    if seen.kind == Node.kind and now.status.allocatable != was.status.allocatable:
-        found.add("allocatable")
-    return changes if found <= changes else changes | found
+    old, new, new_changes = seen.before, seen.obj, set()
+    if new.metadata.labels != old.metadata.labels:
+        new_changes.add(f"{seen.kind.lower()} labels" if new.metadata.labels else "no labels")
+    if seen.kind == Node.kind and new.status.allocatable != old.status.allocatable:
+        new_changes.add("allocatable")
+    return changes if new_changes <= changes else changes | new_changes
 
 
 @ghost(
@@ -200,8 +217,8 @@ def enlarged_pods(
     """
     if seen.kind != Pod.kind or seen.verb != "updated" or seen.obj.metadata.generation < 2:
         return uids
-    was, now = pod_requests(seen.before), pod_requests(seen.obj)
-    return uids | {seen.uid} if any(n > was.get(name, 0) for name, n in now.items()) else uids
+    old, new = pod_requests(seen.before), pod_requests(seen.obj)
+    return uids | {seen.uid} if any(n > old.get(name, 0) for name, n in new.items()) else uids
 
 
 @transition(
@@ -287,15 +304,18 @@ def find_placement_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | N
     )
 
 
-def check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: str) -> Iterator[str]:
-    for seen in observed:
-        pod = plane.object(Pod.kind, seen.pod)
+def find_bindings_violating_filter(
+    plane: ControlPlane, observed: tuple[Bound, ...], reason: str
+) -> Iterator[str]:
+    """Yield a message for each binding to a node that is ruled out for this ``reason``."""
+    for binding in observed:
+        pod = plane.object(Pod.kind, binding.pod)
         if pod is None or (reason == ANTI_AFFINITY_CONFLICT and pod.spec.affinity is None):
             continue
-        if find_placement_conflict(plane, pod, seen.node) == reason:
+        if find_placement_conflict(plane, pod, binding.node) == reason:
             yield with_subject(
-                seen.uid,
-                f"{seen.sentence()}, although the node should have been filtered out: {reason}",
+                binding.uid,
+                f"{binding.sentence()}, although the node should have been filtered out: {reason}",
             )
 
 
@@ -327,7 +347,7 @@ def single_scheduler_respects_anti_affinity(
         each.kind in ("Pod", "Node") for each in config.edits
     )
     if not has_manual_changes and not has_process(after, CLIENTS_PROCESS):
-        yield from check_bindings(after, observed, ANTI_AFFINITY_CONFLICT)
+        yield from find_bindings_violating_filter(after, observed, ANTI_AFFINITY_CONFLICT)
 
 
 @eventually(
@@ -339,7 +359,7 @@ def single_scheduler_respects_anti_affinity(
 def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
     """A pod does not stay pending if the feasibility solver can place it beside the bound pods."""
     pods = plane.objects("Pod")
-    running = [pod for pod in pods if pod.spec.node_name]
+    bound = [pod for pod in pods if pod.spec.node_name]
     for pod in pods:
         if not must_be_scheduled(plane, pod) or _has_unsupported_affinity(plane):
             continue
@@ -352,10 +372,10 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
         has_topology = pod.spec.affinity or pod.spec.topology_spread_constraints
         if has_topology and not all(HOSTNAME_LABEL in each.metadata.labels for each in nodes):
             continue  # the solver takes a node's name for its missing label
-        problem = build_problem(nodes, [*running, pod], whole=True)
-        answer = first_fit(problem)
-        if answer is not None and not is_new_cron_pod(plane, pod):
-            (_, node), *_ = answer.assignment
+        problem = build_problem(nodes, [*bound, pod], whole=True)
+        solution = first_fit(problem)
+        if solution is not None and not is_new_cron_pod(plane, pod):
+            (_, node), *_ = solution.assignment
             yield f"pod {key_of(pod)} is still Pending, although it fits on node {node}"
 
 
@@ -394,25 +414,29 @@ def bound_pods_satisfy_scheduling_constraints(
     if changes - {"no labels"} or (changes and _repels_unlabelled_pods(plane)):
         return  # pods are not moved when labels or capacities change
     nodes = plane.objects("Node")
-    names = {node.metadata.name for node in nodes}
+    node_names = {node.metadata.name for node in nodes}
     bound = [
         pod
         for pod in plane.objects("Pod")
-        if pod.spec.node_name in names
+        if pod.spec.node_name in node_names
         and not is_terminal(pod)
         and not _is_older_than_its_node(plane, pod)
         and pod.metadata.uid not in unawares | missed | by_hand | enlarged
         and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
     # The solver takes a node's name for its missing hostname label, and the scheduler does not.
-    nameless = {each.metadata.name for each in nodes if HOSTNAME_LABEL not in each.metadata.labels}
+    no_hostname = {
+        each.metadata.name for each in nodes if HOSTNAME_LABEL not in each.metadata.labels
+    }
     bound = [
-        evolve(pod, spec=evolve(pod.spec, affinity=None)) if pod.spec.node_name in nameless else pod
+        evolve(pod, spec=evolve(pod.spec, affinity=None))
+        if pod.spec.node_name in no_hostname
+        else pod
         for pod in bound
     ]
-    answer = _solve_ignoring_bindings(*nodes, *bound)
-    if not isinstance(answer, Feasible):
-        reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
+    result = _solve_ignoring_bindings(*nodes, *bound)
+    if not isinstance(result, Feasible):
+        reasons = getattr(result, "reasons", (getattr(result, "why", ""),))
         yield (
             f"no valid placement exists for the {format_count(len(bound), 'bound pod')}: "
             f"{'; '.join(reasons)}"
@@ -436,9 +460,7 @@ def _solve_ignoring_bindings(*objects: Node | Pod) -> FeasibilityResult:
 
 
 def _has_unsupported_affinity(plane: ControlPlane) -> bool:
-    """Return whether an affinity term uses namespace labels or label keys, which the solver
-    ignores.
-    """
+    """Return whether a pod affinity term has a field that the solver ignores."""
     affinities = (pod.spec.affinity for pod in plane.objects("Pod"))
     keys = ("namespaceSelector", "matchLabelKeys", "mismatchLabelKeys")
     return any(

@@ -1,5 +1,8 @@
 """Topology spread constraints leave every pod a node.
 
+In real Kubernetes, constraints can conflict so that a pod stays Pending forever (anomaly G7). The
+trigger ``spread_may_be_unsatisfiable`` exempts the pods to which that can happen.
+
 Source: Kubernetes documentation (Pod Topology Spread Constraints).
 """
 
@@ -29,6 +32,7 @@ def _hard_constraints(pod: Pod) -> list[TopologySpreadConstraint]:
 
 
 def _pods_with_strict_spread(pods: Iterable[Pod]) -> Iterator[str]:
+    """Yield the UIDs of the pods whose DoNotSchedule constraints may be unsatisfiable."""
     for pod in pods:
         hard = _hard_constraints(pod)
         if len(hard) > 1 or any(e.min_domains or e.node_taints_policy == "Honor" for e in hard):

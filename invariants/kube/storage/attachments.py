@@ -1,7 +1,10 @@
 """Volume attachment respects access modes: a single-node volume is used on one node.
 
-Source: Kubernetes documentation (Persistent Volumes). The attach/detach controller runs only in
-configurations that have StorageClasses.
+In real Kubernetes, a volume that is force-detached from an unreachable node can still be written
+there (anomaly H13). The trigger ``detached_while_mounted`` exempts such volumes. The attach/detach
+controller runs only in configurations that have StorageClasses.
+
+Source: Kubernetes documentation (Persistent Volumes).
 """
 
 from __future__ import annotations
@@ -52,7 +55,7 @@ def mounted_or_mounting_volumes(machine: Machine) -> set[str]:
 
 def needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
     """Return the volumes that the pods on each node need. Claims are looked up in ``view``."""
-    found: dict[str, set[str]] = {}
+    by_node: dict[str, set[str]] = {}
     for pod in pods:
         if not pod.spec.node_name or is_terminal(pod):
             continue
@@ -60,17 +63,17 @@ def needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
             claim = view.get(PersistentVolumeClaim, key)
             if claim is not None and claim.status.phase == "Bound":
                 volume = str(claim.spec.rest.get("volumeName"))
-                found.setdefault(pod.spec.node_name, set()).add(volume)
-    return found
+                by_node.setdefault(pod.spec.node_name, set()).add(volume)
+    return by_node
 
 
 def is_single_node_volume(volume: Any) -> bool:
     """Return whether the volume can be attached to only one node at a time."""
     modes = volume.spec.rest.get("accessModes") or ()
-    is_only_mounted = NO_ATTACH_ANNOTATION in volume.metadata.annotations or any(
+    needs_no_attach = NO_ATTACH_ANNOTATION in volume.metadata.annotations or any(
         each in volume.spec.rest for each in NON_ATTACHABLE_SOURCES
     )
-    return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes) and not is_only_mounted
+    return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes) and not needs_no_attach
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(VOLUME,))
@@ -166,8 +169,10 @@ def rwo_volume_used_on_at_most_one_node(
             continue
         volume = plane.object(VOLUME, name)
         if volume is None or is_single_node_volume(volume):
-            who = " and ".join(f"pod {key} on node {node}" for node, key in users)
-            yield with_subject(name, f"{who} write to single-node volume {name} at the same time")
+            writers = " and ".join(f"pod {key} on node {node}" for node, key in users)
+            yield with_subject(
+                name, f"{writers} write to single-node volume {name} at the same time"
+            )
 
 
 class _StoreView:
@@ -180,7 +185,7 @@ class _StoreView:
         return self.plane.object(kind.kind, key)
 
 
-def _may_outlive_its_claim(plane: ControlPlane, name: str, pods: Iterable[Pod]) -> bool:
+def _may_outlive_its_claim(plane: ControlPlane, volume_name: str, pods: Iterable[Pod]) -> bool:
     """Return whether one of the pods may have got this volume through a claim that is now deleted.
 
     The real controller keeps such a volume until the pod ends. Only an unprotected claim allows it.
@@ -188,15 +193,16 @@ def _may_outlive_its_claim(plane: ControlPlane, name: str, pods: Iterable[Pod]) 
     keys = {key for pod in pods if not is_terminal(pod) for key in claim_keys(pod)}
     if not keys or ATTACH_DETACH_CONTROLLER not in plane.config.real_components:
         return False
-    volume = plane.object(VOLUME, name)
+    volume = plane.object(VOLUME, volume_name)
     return volume is None or claim_reference(volume)[0] in keys
 
 
-def _is_in_rejection_loop(plane: ControlPlane, name: str, pods: Iterable[Pod]) -> bool:
+def _is_in_rejection_loop(plane: ControlPlane, volume_name: str, pods: Iterable[Pod]) -> bool:
     """Return whether the kubelet has just rejected several new pods that needed this volume.
 
     Their controller replaces them without backoff (anomaly D21), so it is attached again and again.
     """
+    # Copy each pod without its status, because needed_volumes skips terminal pods.
     rejected = (
         Pod(pod.metadata, pod.spec)
         for pod in pods
@@ -205,35 +211,36 @@ def _is_in_rejection_loop(plane: ControlPlane, name: str, pods: Iterable[Pod]) -
         and plane.clock - pod.metadata.creation_timestamp <= SECONDS_PER_ROUND
     )
     needs = (needed_volumes([pod], _StoreView(plane)).values() for pod in rejected)
-    return sum(name in volumes for each in needs for volumes in each) > 1
+    return sum(volume_name in volumes for each in needs for volumes in each) > 1
 
 
 def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterator[str]:
     """Yield evidence for volumes that are attached but unneeded, or needed but not attached."""
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
-    attachments = {name: attached_volumes(node) for name, node in nodes.items()}
+    attachments = {node_name: attached_volumes(node) for node_name, node in nodes.items()}
     by_node = needed_volumes(pods, _StoreView(plane))
-    for name, attached in attachments.items():
-        wanted = by_node.get(name, set())
-        in_use = nodes[name].status.rest.get("volumesInUse") or ()
-        for volume in sorted(attached - wanted - set(in_use)):
-            here = [pod for pod in pods if pod.spec.node_name == name]
-            if _may_outlive_its_claim(plane, volume, here) or _is_in_rejection_loop(
-                plane, volume, here
+    for node_name, attached in attachments.items():
+        needed = by_node.get(node_name, set())
+        in_use = nodes[node_name].status.rest.get("volumesInUse") or ()
+        for volume in sorted(attached - needed - set(in_use)):
+            node_pods = [pod for pod in pods if pod.spec.node_name == node_name]
+            if _may_outlive_its_claim(plane, volume, node_pods) or _is_in_rejection_loop(
+                plane, volume, node_pods
             ):
                 continue
             yield (
-                f"volume {volume} is still attached to node {name}, although no pod there needs it"
+                f"volume {volume} is still attached to node "
+                f"{node_name}, although no pod there needs it"
             )
-        for volume in sorted(wanted - attached):
-            others = [
+        for volume in sorted(needed - attached):
+            other_nodes = [
                 other
                 for other, volumes in attachments.items()
-                if other != name and volume in volumes
+                if other != node_name and volume in volumes
             ]
             stored_volume = plane.object(VOLUME, volume)
-            if not others or (stored_volume and not is_single_node_volume(stored_volume)):
+            if not other_nodes or (stored_volume and not is_single_node_volume(stored_volume)):
                 yield (
-                    f"volume {volume} is not attached to node {name}, although a pod there is "
+                    f"volume {volume} is not attached to node {node_name}, although a pod there is "
                     "waiting for it"
                 )

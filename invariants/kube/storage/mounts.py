@@ -53,18 +53,18 @@ def safe_detach_was_bypassed(
     """
     if seen.kind != Node.kind or seen.verb == "created":
         return
-    was, now = seen.before or seen.obj, seen.obj
-    detached = attached_volumes(was) - attached_volumes(now)
-    unlisted = volumes_in_use(was) - volumes_in_use(now)
+    old, new = seen.before or seen.obj, seen.obj
+    detached = attached_volumes(old) - attached_volumes(new)
+    unlisted = volumes_in_use(old) - volumes_in_use(new)
     if seen.verb == "deleted":
-        lost = attached_volumes(was) | volumes_in_use(was)
+        bypassed = attached_volumes(old) | volumes_in_use(old)
     elif seen.by.startswith(ATTACH_DETACH_CONTROLLER):
-        lost = set() if was.status.ready == "True" else detached
+        bypassed = set() if old.status.ready == "True" else detached
     elif seen.by.startswith(KUBELET_PREFIX) and seen.key in after.machines:
-        lost = volumes_unlisted_while_mounted(seen, after)
+        bypassed = volumes_unlisted_while_mounted(seen, after)
     else:
-        lost = detached | unlisted
-    yield from (f"{seen.key}/{name}" for name in lost)
+        bypassed = detached | unlisted
+    yield from (f"{seen.key}/{name}" for name in bypassed)
 
 
 @always(
@@ -83,8 +83,11 @@ def mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str]:
         node = plane.object(Node.kind, name) if mounted else None
         if node is None:
             continue
-        lists = {"volumesAttached": attached_volumes(node), "volumesInUse": volumes_in_use(node)}
-        for field, listed in lists.items():
+        status_fields = {
+            "volumesAttached": attached_volumes(node),
+            "volumesInUse": volumes_in_use(node),
+        }
+        for field, listed in status_fields.items():
             for volume in sorted(mounted.keys() - listed):
                 yield with_subject(
                     f"{name}/{volume}",

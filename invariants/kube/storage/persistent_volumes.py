@@ -39,6 +39,7 @@ from wavetank.model.interface import Action
 PERSISTENT_VOLUME_DOCS = "Kubernetes documentation: Persistent Volumes"
 PROVISIONER = "csi-provisioner"
 LostVolumes = frozenset[tuple[str, str]]
+"""Pairs (volume name, claim UID) for volumes that were deleted or taken from a claim."""
 
 
 def claim_uid_of(volume: PersistentVolume) -> str:
@@ -55,8 +56,10 @@ def _is_surplus_volume(volume: PersistentVolume, plane: ControlPlane) -> bool:
     """Return whether the volume's claim was bound to another volume, which was there first."""
     key, uid = claim_reference(volume)
     claim = plane.object(PersistentVolumeClaim.kind, key) if key else None
-    named = claim.spec.rest.get("volumeName") if claim and claim.metadata.uid == uid else None
-    return bool(named) and named != volume.metadata.name
+    bound_volume = (
+        claim.spec.rest.get("volumeName") if claim and claim.metadata.uid == uid else None
+    )
+    return bool(bound_volume) and bound_volume != volume.metadata.name
 
 
 def _is_released(volume: PersistentVolume | None) -> bool:
@@ -105,45 +108,49 @@ def pv_pvc_binding_is_one_to_one(
     lost: LostVolumes = frozenset(),
 ) -> Iterator[str]:
     """Binding is one-to-one: a volume never moves to another claim, and no two claims share one."""
-    for seen in observed:
-        if seen.by == BINDER and seen.kind == PersistentVolume.kind and seen.verb == "updated":
-            was, now = claim_uid_of(seen.before), claim_uid_of(seen.obj)
-            if was and was != now and not _is_surplus_volume(seen.before, after):
+    for event in observed:
+        if event.by == BINDER and event.kind == PersistentVolume.kind and event.verb == "updated":
+            old_uid, new_uid = claim_uid_of(event.before), claim_uid_of(event.obj)
+            if old_uid and old_uid != new_uid and not _is_surplus_volume(event.before, after):
                 yield (
-                    f"claimRef.uid of PersistentVolume {seen.key} changed from {was} to "
-                    f"{now or 'none'}; a binding is permanent"
+                    f"claimRef.uid of PersistentVolume {event.key} changed from {old_uid} to "
+                    f"{new_uid or 'none'}; a binding is permanent"
                 )
-        if seen.kind != PersistentVolumeClaim.kind or seen.verb == "deleted":
+        if event.kind != PersistentVolumeClaim.kind or event.verb == "deleted":
             continue
-        name = seen.obj.spec.rest.get("volumeName")
-        if seen.by == BINDER and seen.obj.status.phase == "Bound":
+        name = event.obj.spec.rest.get("volumeName")
+        if event.by == BINDER and event.obj.status.phase == "Bound":
             yield from _find_binding_errors(
-                seen, after.object(PersistentVolume.kind, name or ""), lost
+                event, after.object(PersistentVolume.kind, name or ""), lost
             )
-        if seen.before is not None and seen.before.spec.rest.get("volumeName") == name:
+        if event.before is not None and event.before.spec.rest.get("volumeName") == name:
             continue
         for other in after.objects(PersistentVolumeClaim.kind) if name else ():
-            if _is_claim_lost(other, lost) or _is_claim_lost(seen.obj, lost):
+            if _is_claim_lost(other, lost) or _is_claim_lost(event.obj, lost):
                 continue
-            is_bound = seen.by == BINDER and other.status.phase == "Bound"  # users may name any
-            if is_bound and other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
+            is_bound = event.by == BINDER and other.status.phase == "Bound"  # users may name any
+            if (
+                is_bound
+                and other.spec.rest.get("volumeName") == name
+                and key_of(other) != event.key
+            ):
                 yield (
-                    f"PersistentVolumeClaims {seen.key} and {key_of(other)} are both bound to "
+                    f"PersistentVolumeClaims {event.key} and {key_of(other)} are both bound to "
                     f"PersistentVolume {name}"
                 )
 
 
-def _find_binding_errors(seen: ApiEvent, volume: Any, lost: LostVolumes) -> Iterator[str]:
+def _find_binding_errors(event: ApiEvent, volume: Any, lost: LostVolumes) -> Iterator[str]:
     """Check that a claim that the binder has written has a volume that refers back to it."""
-    claim = seen.obj
+    claim = event.obj
     if any(name == claim.spec.rest.get("volumeName") for name, _ in lost):
         return
     if volume is None or claim_uid_of(volume) != claim.metadata.uid:
-        yield f"{seen.sentence()}, but its volumeName names no volume whose claimRef refers to it"
+        yield f"{event.sentence()}, but its volumeName names no volume whose claimRef refers to it"
     elif claim.status.phase == "Bound":
-        shown = claim.status.rest
-        if "capacity" not in shown or "accessModes" not in shown:
-            yield f"{seen.sentence()}, but its status lacks the volume's capacity and access modes"
+        status = claim.status.rest
+        if "capacity" not in status or "accessModes" not in status:
+            yield f"{event.sentence()}, but its status lacks the volume's capacity and access modes"
 
 
 def selected_node_of(pods: Iterable[Pod], claim: Any) -> str:
@@ -171,25 +178,25 @@ def pv_not_released_while_pvc_exists(
 
     Nor is a volume deleted that is not claimed, such as a new one of the same name.
     """
-    for seen in (each for each in observed if each.by in (BINDER, PROVISIONER)):
-        key, uid = claim_reference(seen.obj)
+    for event in (each for each in observed if each.by in (BINDER, PROVISIONER)):
+        key, uid = claim_reference(event.obj)
         claim = after.object(PersistentVolumeClaim.kind, key) if key else None
-        is_deleted = isinstance(seen.request, Delete)
+        is_deleted = isinstance(event.request, Delete)
         if any(
-            name == seen.key and owner and seen.uid == getattr(seen.request, "uid", None)
-            for name, owner in lost
+            name == event.key and claim_uid and event.uid == getattr(event.request, "uid", None)
+            for name, claim_uid in lost
         ):
             continue  # a user has edited the claimRef; the deletion has only a UID precondition
         if (
             claim is not None
             and claim.metadata.uid == uid
-            and not _is_surplus_volume(seen.obj, after)
+            and not _is_surplus_volume(event.obj, after)
         ):
             # A Released volume that a user has freed keeps its phase in the write that binds it.
-            if is_deleted or (_is_released(seen.obj) and not _is_released(seen.before)):
-                yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
+            if is_deleted or (_is_released(event.obj) and not _is_released(event.before)):
+                yield f"{event.sentence()}: it is reclaimed, although its claim {key} still exists"
         elif is_deleted and not uid:
-            yield f"{seen.sentence()}, although it has never been bound"
+            yield f"{event.sentence()}, although it has never been bound"
 
 
 def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | None) -> bool:
@@ -198,8 +205,8 @@ def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | N
     That volume is named after the claim's UID. If it is deleted before the claim is bound, it keeps
     that name for as long as it is terminating, and cannot be bound.
     """
-    earlier = storage.volumes.get(f"pvc-{claim.metadata.uid}")
-    if earlier is not None and is_deleting(earlier):
+    provisioned = storage.volumes.get(f"pvc-{claim.metadata.uid}")
+    if provisioned is not None and is_deleting(provisioned):
         return False
     return storage.can_provision(claim, node) and "selector" not in claim.spec.rest
 
@@ -230,20 +237,20 @@ def volumes_eventually_bind_attach_and_reclaim(
         node = None
         if storage.waits_for_consumer(claim) and not storage.reserved_for(claim):
             # Upstream documents that a pod which bypasses the scheduler leaves its claim Pending.
-            users = () if BINDER in plane.config.real_components else pods
-            node = plane.object(Node.kind, selected_node_of(users, claim))
+            consumers = () if BINDER in plane.config.real_components else pods
+            node = plane.object(Node.kind, selected_node_of(consumers, claim))
             if node is None:
                 continue
-        state = f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}"
+        prefix = f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}"
         if node is None and storage.candidates(claim):
-            yield f"{state}, although a matching PersistentVolume is available"
+            yield f"{prefix}, although a matching PersistentVolume is available"
         elif _is_due_for_provisioning(storage, claim, node):
             yield (
-                f"{state}, although StorageClass {storage.class_name(claim)} should provision a "
+                f"{prefix}, although StorageClass {storage.class_name(claim)} should provision a "
                 "volume for it"
             )
         elif node is not None and storage.candidates(claim, node):
-            yield f"{state}, although a matching PersistentVolume is available on its node"
+            yield f"{prefix}, although a matching PersistentVolume is available on its node"
     for volume in plane.objects(PersistentVolume.kind):
         uid, name = claim_uid_of(volume), volume.metadata.name
         if is_deleting(volume):

@@ -34,6 +34,7 @@ PROTECTION_CONTROLLERS = {
 }
 
 ClaimPodPairs = frozenset[tuple[str, str]]
+"""Pairs of a claim's UID and the UID of a pod that uses it."""
 
 
 def _pods_using_claim(plane: ControlPlane, claim: Any) -> ClaimPodPairs:
@@ -68,21 +69,21 @@ def storage_protection_finalizer_kept_while_in_use(
     users: ClaimPodPairs,
 ) -> Iterator[str]:
     """A protection controller removes only its own finalizer, once a deleted object is unused."""
-    for seen in observed:
-        if seen.by != PROTECTION_CONTROLLERS.get(seen.kind) or seen.before is None:
+    for event in observed:
+        if event.by != PROTECTION_CONTROLLERS.get(event.kind) or event.before is None:
             continue
-        was = seen.before
-        kept = () if seen.verb == "deleted" else seen.obj.metadata.finalizers
-        removed = set(was.metadata.finalizers) - set(kept)
+        old = event.before
+        kept = () if event.verb == "deleted" else event.obj.metadata.finalizers
+        removed = set(old.metadata.finalizers) - set(kept)
         is_used = (
-            users & _pods_using_claim(after, was)
-            if seen.kind == CLAIM
-            else was.status.phase == "Bound"
+            users & _pods_using_claim(after, old)
+            if event.kind == CLAIM
+            else old.status.phase == "Bound"
         )
-        if removed - {PROTECTION_FINALIZERS[seen.kind]}:
-            yield f"{seen.sentence()}: it removes the finalizers {', '.join(sorted(removed))}"
-        elif removed and (is_used or not is_deleting(was)):
-            yield f"{seen.sentence()}: it is no longer protected, although it is still needed"
+        if removed - {PROTECTION_FINALIZERS[event.kind]}:
+            yield f"{event.sentence()}: it removes the finalizers {', '.join(sorted(removed))}"
+        elif removed and (is_used or not is_deleting(old)):
+            yield f"{event.sentence()}: it is no longer protected, although it is still needed"
 
 
 @ghost(
@@ -98,19 +99,20 @@ def claims_of_unseen_pods(
     keys: frozenset[str], before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The claims without an event since a pod of theirs was deleted before it was delivered."""
-    name = PROTECTION_CONTROLLERS[CLAIM]
+    controller = PROTECTION_CONTROLLERS[CLAIM]
+    # An event for the claim, or the deletion of one of its pods, makes the controller sync it.
     if isinstance(seen, Notified):
-        for event in seen.events if keys and seen.process == name else ():
+        for event in seen.events if keys and seen.process == controller else ():
             if event.kind == CLAIM:
                 keys -= {event.key}
             elif event.kind == Pod.kind and event.type == "DELETED":
                 keys = keys.difference(claim_keys(event.obj))
         return keys
-    if seen.kind != Pod.kind or seen.verb != "deleted" or not has_process(after, name):
+    if seen.kind != Pod.kind or seen.verb != "deleted" or not has_process(after, controller):
         return keys
-    shown = last_delivered(after, name, Pod.kind, seen.key)
-    is_seen = shown is not None and shown.metadata.uid == seen.uid
-    return keys if is_seen else keys.union(claim_keys(seen.obj))
+    cached = last_delivered(after, controller, Pod.kind, seen.key)
+    was_delivered = cached is not None and cached.metadata.uid == seen.uid
+    return keys if was_delivered else keys.union(claim_keys(seen.obj))
 
 
 @eventually(

@@ -75,8 +75,8 @@ class Execution:
         """
         result = _compile_action(self.proof, action)(self.values, *arguments)
         if isinstance(result, str):
-            shown = ", ".join(map(str, arguments))
-            raise NotAStep(f"{action}({shown}) requires that {result}")
+            formatted = ", ".join(map(str, arguments))
+            raise NotAStep(f"{action}({formatted}) requires that {result}")
         self.values = result
         self.steps.append((action, arguments))
 
@@ -91,6 +91,7 @@ class Execution:
 
 @cache
 def _default_state(proof: Proof) -> ConcreteState:
+    """Return the state in which everything is empty, false or 0."""
     values: dict[str, Any] = {
         sort.name: (0,) if sort.ordered else frozenset() for sort in proof.sorts()
     }
@@ -133,18 +134,27 @@ _OPERATOR_TEMPLATES = {
 
 
 class _Z3ToPython:
-    """Translates z3 terms to Python source in which ``s_x`` is the value of ``x``."""
+    """Translates z3 terms to Python source.
+
+    In that source ``s_x`` is the value of the symbol or sort ``x``, ``a0`` an argument of the
+    action, ``b0`` a quantified variable and ``f0`` a free argument of an assignment.
+
+    - ``locals``: the Python variable for each z3 constant that is an argument.
+    - ``read``: the symbols and sorts that the source has used so far.
+    """
 
     def __init__(self, proof: Proof, arguments: Sequence[Expr] = ()) -> None:
         self.proof = proof
-        self.locals = {term.decl().name(): f"a{at}" for at, term in enumerate(arguments)}
+        self.locals = {term.decl().name(): f"a{index}" for index, term in enumerate(arguments)}
         self.read: set[str] = set()
 
     def value_of(self, name: str) -> str:
+        """Return the Python variable for a symbol or sort, and record that it is read."""
         self.read.add(name)
         return f"s_{name}"
 
     def loop(self, variable: str, sort: Any) -> str:
+        """Return a ``for`` clause in which the variable ranges over a z3 sort."""
         if sort == z3.BoolSort():
             return f"for {variable} in (False, True)"
         if sort.name() not in _default_state(self.proof):
@@ -152,33 +162,42 @@ class _Z3ToPython:
         return f"for {variable} in {self.value_of(sort.name())}"
 
     def source(self, term: Expr, bound: tuple[str, ...] = ()) -> str:
+        """Return the source of a term.
+
+        ``bound`` names the quantified variables in scope.
+        """
         if z3.is_var(term):
+            # z3 numbers quantified variables from the innermost outwards (de Bruijn indexes).
             return bound[-1 - int(z3.get_var_index(term))]
         if z3.is_quantifier(term):
-            names = [f"b{len(bound) + at}" for at in range(term.num_vars())]
-            loops = " ".join(self.loop(name, term.var_sort(at)) for at, name in enumerate(names))
+            names = [f"b{len(bound) + index}" for index in range(term.num_vars())]
+            loops = " ".join(
+                self.loop(name, term.var_sort(index)) for index, name in enumerate(names)
+            )
             body = self.source(term.body(), (*bound, *names))
             return f"{'all' if term.is_forall() else 'any'}({body} {loops})"
         if z3.is_int_value(term):
             return f"({term.as_long()})"
         kind, name = term.decl().kind(), term.decl().name()
-        parts = [self.source(child, bound) for child in term.children()]
-        if kind in _INFIX_OPERATORS and parts:
-            return "(" + f" {_INFIX_OPERATORS[kind]} ".join(parts) + ")"
+        operands = [self.source(child, bound) for child in term.children()]
+        if kind in _INFIX_OPERATORS and operands:
+            return "(" + f" {_INFIX_OPERATORS[kind]} ".join(operands) + ")"
         if kind in _OPERATOR_TEMPLATES:
-            return _OPERATOR_TEMPLATES[kind].format(*parts)
-        if kind == z3.Z3_OP_DISTINCT and len(parts) == 2:
-            return f"({parts[0]} != {parts[1]})"
+            return _OPERATOR_TEMPLATES[kind].format(*operands)
+        if kind == z3.Z3_OP_DISTINCT and len(operands) == 2:
+            return f"({operands[0]} != {operands[1]})"
         if kind != z3.Z3_OP_UNINTERPRETED:
             raise InvalidProofError(f"the operator {name} cannot be executed")
-        return self.application(name, parts)
+        return self.application(name, operands)
 
     def application(self, name: str, parts: Sequence[str]) -> str:
+        """Return the source that applies the named symbol to these operands."""
         if name in self.locals:
             return self.locals[name]
         if name not in self.proof.symbols:
             if not name.endswith((".le", ".zero")):
                 raise InvalidProofError(f"{name} is not declared in {self.proof.name}")
+            # An ordered sort's elements are natural numbers, so its order is <= and its zero is 0.
             return f"({parts[0]} <= {parts[1]})" if parts else "0"
         symbol, value = self.proof.symbols[name], self.value_of(name)
         if not parts:
@@ -190,7 +209,7 @@ class _Z3ToPython:
     def assignment(self, assignment: Assignment, old: str) -> str:
         """Return the source of the symbol's new value, given the source of its old one."""
         fixed = [self.source(term) for term in assignment.fixed]
-        free = [f"f{at}" for at in range(len(assignment.free))]
+        free = [f"f{index}" for index in range(len(assignment.free))]
         self.locals |= {t.decl().name(): f for t, f in zip(assignment.free, free, strict=True)}
         value, key = self.source(assignment.value), _tuple_source([*fixed, *free])
         loops = " ".join(self.loop(f, t.sort()) for t, f in zip(assignment.free, free, strict=True))
@@ -200,12 +219,14 @@ class _Z3ToPython:
             return f"{old}.update({{{key}: {value} {loops}}})"
         if not free:
             return f"({old} | {{{key}}} if {value} else {old} - {{{key}}})"
+        # Keep the tuples with other fixed arguments, and recompute the rest.
         kept = f"[k for k in {old} if k[:{len(fixed)}] != {_tuple_source(fixed)}]"
         return f"frozenset({kept} + [{key} {loops} if {value}])"
 
     def function(self, arguments: int, prologue: list[str], body: list[str]) -> Callable[..., Any]:
+        """Compile ``run(values, a0, ...)`` from these lines, and return it."""
         loads = [f"s_{name} = values[{name!r}]" for name in sorted(self.read)]
-        header = f"def run(values, {', '.join(f'a{at}' for at in range(arguments))}):"
+        header = f"def run(values, {', '.join(f'a{index}' for index in range(arguments))}):"
         scope: dict[str, Any] = {}
         exec("\n    ".join([header, *prologue, *loads, *body]), scope)
         run: Callable[..., Any] = scope["run"]
@@ -226,31 +247,35 @@ def _compile_formula(proof: Proof, declared: DeclaredFormula) -> Callable[..., A
 
 @cache
 def _compile_action(proof: Proof, name: str) -> Callable[..., Any]:
-    """Return a function from a state and arguments to the next state, or to the false guard."""
+    """Return a function from a state and arguments to the next state.
+
+    If a guard is false, that function returns the guard's description instead.
+    """
     action = proof.build(name)
     translator = _Z3ToPython(proof, action.arguments)
+    # The prologue adds each new argument to its sort, unless that is closed (a tuple).
     prologue = []
-    for at, (parameter, sort) in enumerate(action.parameters.items()):
+    for index, (parameter, sort) in enumerate(action.parameters.items()):
         if sort.is_builtin:
             continue
         elements, refusal = f"values[{sort.name!r}]", f"return '{parameter} is a {sort.name}'"
-        grown = f"tuple(range(a{at} + 1))" if sort.ordered else f"{elements} | {{a{at}}}"
-        closed = f"a{at} < 0" if sort.ordered else f"type({elements}) is tuple"
+        extended = f"tuple(range(a{index} + 1))" if sort.ordered else f"{elements} | {{a{index}}}"
+        cannot_grow = f"a{index} < 0" if sort.ordered else f"type({elements}) is tuple"
         prologue += [
-            f"if a{at} not in {elements}:",
-            f"    if {closed}: {refusal}",
-            f"    values = values.set({sort.name!r}, {grown})",
+            f"if a{index} not in {elements}:",
+            f"    if {cannot_grow}: {refusal}",
+            f"    values = values.set({sort.name!r}, {extended})",
         ]
     body = [
         f"if not {translator.source(guard)}: return {description!r}"
         for description, guard in action.guards.items()
     ]
-    new: dict[str, str] = {}
+    assigned: dict[str, str] = {}
     for assignment in action.assignments:
         target = assignment.symbol.name
-        old = new.get(target) or translator.value_of(target)
+        old = assigned.get(target) or translator.value_of(target)
         body.append(f"n_{target} = {translator.assignment(assignment, old)}")
-        new[target] = f"n_{target}"
-    changes = ", ".join(f"{target!r}: {value}" for target, value in new.items())
-    body.append(f"return values.update({{{changes}}})" if new else "return values")
+        assigned[target] = f"n_{target}"
+    changes = ", ".join(f"{target!r}: {value}" for target, value in assigned.items())
+    body.append(f"return values.update({{{changes}}})" if assigned else "return values")
     return translator.function(len(action.arguments), prologue, body)

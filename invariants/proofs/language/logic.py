@@ -93,14 +93,14 @@ def _fresh_variables(sorts: Any) -> list[Expr]:
         raise InvalidProofError(
             f"forall and exists take a list of sorts, as in forall([{sorts.name}], lambda x: ...)"
         )
-    listed = list(sorts) if isinstance(sorts, Iterable) else [sorts]
-    for each in listed:
+    sort_list = list(sorts) if isinstance(sorts, Iterable) else [sorts]
+    for each in sort_list:
         if not isinstance(each, Sort):
             found = f"the class {each.__name__}" if isinstance(each, type) else f"{each!r:.60}"
             raise InvalidProofError(
                 f'forall and exists take a list of sorts such as [Sort("Node")], not {found}'
             )
-    return [sort.fresh() for sort in listed]
+    return [sort.fresh() for sort in sort_list]
 
 
 def forall(sorts: Sequence[Sort], body: Callable[..., Expr]) -> Expr:

@@ -27,7 +27,11 @@ class Obligation:
 
 
 def proof_obligations(proof: Proof) -> Iterator[Obligation]:
-    """Yield initiation, consecution, postconditions, theorems and progress, in that order."""
+    """Yield every obligation of the proof.
+
+    In order: the invariants hold initially (initiation), each action preserves them (consecution)
+    and meets its postconditions, they imply the theorems, and the progress claim holds.
+    """
     s = proof.state()
     axioms = [axiom for sort in proof.sorts() for axiom in sort.axioms()]
     axioms += _axioms(proof)
@@ -36,20 +40,20 @@ def proof_obligations(proof: Proof) -> Iterator[Obligation]:
     inductive = z3.And(*axioms, *invariants.values())
     for name, formula in invariants.items():
         yield Obligation(f"{name} holds initially", initial, formula)
-    altered = proof.injected and proof.injected.action  # first, since it is the one that fails
+    buggy_action = proof.injected and proof.injected.action  # first, since it is the one that fails
     actions = {
-        name: proof.build(name) for name in sorted(proof.actions, key=lambda a: a != altered)
+        name: proof.build(name) for name in sorted(proof.actions, key=lambda a: a != buggy_action)
     }
     reads = {name: symbols_in(formula) for name, formula in invariants.items()}
     for action in actions.values():
-        step = z3.And(inductive, *action.guards.values())
+        hypothesis = z3.And(inductive, *action.guards.values())
         written = {assignment.symbol.name for assignment in action.assignments}
         for name, each in proof.invariants.items():
             if written & reads[name]:  # otherwise the goal is one of the hypotheses
                 goal = each.formula(action.after)
-                yield Obligation(f"{action.name} preserves {name}", step, goal, action)
+                yield Obligation(f"{action.name} preserves {name}", hypothesis, goal, action)
         for description, goal in action.ensures.items():
-            yield Obligation(f"{action.name} ensures that {description}", step, goal, action)
+            yield Obligation(f"{action.name} ensures that {description}", hypothesis, goal, action)
     for name, each in proof.theorems.items():
         yield Obligation(f"the invariant implies {name}", inductive, each.formula(s))
     if proof.liveness is not None:
@@ -57,7 +61,10 @@ def proof_obligations(proof: Proof) -> Iterator[Obligation]:
 
 
 def _axioms(proof: Proof) -> Iterator[Expr]:
-    """Yield the axioms. One about a variable would assume what has to be proved."""
+    """Yield the formulas of the axioms, which may read only constants.
+
+    An axiom about a variable would assume what has to be proved, so it raises an error.
+    """
     variables = {name for name, symbol in proof.symbols.items() if not symbol.is_constant}
     for name, axiom in proof.axioms.items():
         formula = axiom.formula(proof.state())
@@ -71,6 +78,7 @@ def _axioms(proof: Proof) -> Iterator[Expr]:
 def _progress_obligations(
     proof: Proof, claim: ProgressClaim, inductive: Expr, actions: dict[str, Action]
 ) -> Iterator[Obligation]:
+    """Yield the obligations of a ranking argument (see :meth:`Proof.progress`)."""
     s = proof.state()
     if unknown := {*claim.fair, *claim.faults} - actions.keys():
         raise InvalidProofError(f"progress names {min(unknown)!r}, which is not an action")
@@ -85,23 +93,27 @@ def _progress_obligations(
     for name, action in actions.items():
         if name in claim.faults:
             continue
-        step, after = z3.And(inductive, *action.guards.values()), action.after
+        hypothesis, after = z3.And(inductive, *action.guards.values()), action.after
         if name in claim.fair:
-            yield Obligation(f"{name} lowers the rank", step, claim.rank(after) < rank, action)
+            yield Obligation(
+                f"{name} lowers the rank", hypothesis, claim.rank(after) < rank, action
+            )
         else:
-            kept = claim.rank(after) <= rank
-            yield Obligation(f"{name} does not raise the rank", step, kept, action)
-        yield Obligation(f"{name} keeps the goal", z3.And(step, goal), claim.goal(after), action)
+            does_not_rise = claim.rank(after) <= rank
+            yield Obligation(f"{name} does not raise the rank", hypothesis, does_not_rise, action)
+        yield Obligation(
+            f"{name} keeps the goal", z3.And(hypothesis, goal), claim.goal(after), action
+        )
 
 
 def symbols_in(formula: Expr) -> set[str]:
     """Return the names of the functions and constants in a formula."""
     names: set[str] = set()
-    seen, pending = set(), [formula]
+    visited, pending = set(), [formula]
     while pending:
         term = pending.pop()
-        if term.get_id() not in seen:
-            seen.add(term.get_id())
+        if term.get_id() not in visited:
+            visited.add(term.get_id())
             if z3.is_app(term):
                 names.add(term.decl().name())
             pending += term.children()

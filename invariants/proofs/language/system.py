@@ -43,8 +43,10 @@ class Symbol:
 
 @frozen(eq=False)
 class Assignment:
-    """``symbol(*fixed, *free) := value`` for all ``free``, in terms of the state before the
-    step.
+    """The assignment ``symbol(*fixed, *free) := value``, for all values of ``free``.
+
+    ``fixed`` are the leading arguments that the action gives, and ``free`` are variables for the
+    remaining ones. ``value`` is in terms of the state before the step.
     """
 
     symbol: Symbol
@@ -58,16 +60,23 @@ class Assignment:
         def definition(*arguments: Expr) -> Expr:
             pairs = list(zip(self.free, arguments[len(self.fixed) :], strict=True))
             value = z3.substitute(self.value, *pairs) if pairs else self.value
-            here = [left == right for left, right in zip(arguments, self.fixed, strict=False)]
-            return z3.If(z3.And(here), value, previous(*arguments)) if here else value
+            is_assigned = [
+                left == right for left, right in zip(arguments, self.fixed, strict=False)
+            ]
+            return z3.If(z3.And(is_assigned), value, previous(*arguments)) if is_assigned else value
 
         return definition
 
 
 class State:
-    """A symbolic state, whose attributes are the variables. An action changes it in place."""
+    """A symbolic state, whose attributes are the variables.
+
+    An action changes it in place. ``dropped`` names the guards and assigned variables that a seeded
+    bug omits.
+    """
 
     def __init__(self, symbols: Mapping[str, Symbol], dropped: Sequence[str] = ()) -> None:
+        # Bypass __setattr__, which assigns to the proof's variables.
         vars(self).update(_symbols=symbols, _definitions=dict(symbols), _dropped=dropped)
         vars(self).update(_guards={}, _assignments=[], _ensures={}, _found=set())
 
@@ -81,13 +90,15 @@ class State:
 
     def require(self, description: str, condition: Expr) -> None:
         """Add a guard: the action is enabled only if ``condition`` holds."""
-        self._add(self._guards, description, condition)
+        self._add_condition(self._guards, description, condition)
 
     def ensure(self, description: str, condition: Expr) -> None:
         """Add a postcondition, which must be proved for every step of this action."""
-        self._add(self._ensures, description, condition)
+        self._add_condition(self._ensures, description, condition)
 
-    def _add(self, conditions: dict[str, Expr], description: str, condition: Expr) -> None:
+    def _add_condition(
+        self, conditions: dict[str, Expr], description: str, condition: Expr
+    ) -> None:
         if description in self._found:
             raise InvalidProofError(f"two conditions are described as {description!r}")
         self._found.add(description)
@@ -290,10 +301,10 @@ class Proof:
 
     def with_bug(self, bug: SeededBug) -> Proof:
         """Return the same proof about the system with this bug."""
-        altered = copy(self)
-        altered.injected, altered.bugs = bug, []
-        altered.build(bug.action)  # raises if the bug names something that does not exist
-        return altered
+        buggy = copy(self)
+        buggy.injected, buggy.bugs = bug, []
+        buggy.build(bug.action)  # raises if the bug names something that does not exist
+        return buggy
 
     def state(self) -> State:
         """Return an arbitrary symbolic state."""
@@ -328,6 +339,7 @@ class Proof:
 def _declaring_decorator(
     group: dict[str, DeclaredFormula], sorts: tuple[Sort, ...]
 ) -> Callable[[F], F]:
+    """Return a decorator that records a function in ``group`` under its own name."""
     if not all(isinstance(sort, Sort) for sort in sorts):
         raise InvalidProofError("call the decorator with sorts, or with none: @proof.action()")
 

@@ -26,6 +26,8 @@ _MISUSE_MESSAGES = {
 
 
 def _guard_method(original: Callable[[Any], Any], message: str) -> Callable[[Any], Any]:
+    """Return a version of a z3 method that raises ``message`` unless z3 itself calls it."""
+
     def method(term: Any) -> Any:
         if sys._getframe(1).f_globals.get("__name__", "").partition(".")[0] != "z3":
             raise InvalidProofError(message)
@@ -42,11 +44,11 @@ _GUARDED_METHODS = {
 @contextmanager
 def forbid_truth_values() -> Iterator[None]:
     """Raise ``InvalidProofError`` if code outside z3 takes a term's truth value or hash."""
-    before = {name: getattr(z3.ExprRef, name) for name in _GUARDED_METHODS}
+    originals = {name: getattr(z3.ExprRef, name) for name in _GUARDED_METHODS}
     for name, method in _GUARDED_METHODS.items():
         setattr(z3.ExprRef, name, method)
     try:
         yield
     finally:
-        for name, method in before.items():
+        for name, method in originals.items():
             setattr(z3.ExprRef, name, method)

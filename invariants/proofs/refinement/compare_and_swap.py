@@ -22,13 +22,18 @@ UNCONDITIONAL_WRITERS = (KUBECTL, CLIENTS_PROCESS, KUBELET_PREFIX)
 
 
 def start_refinement(plane: ControlPlane) -> str:
+    """Return the initial state, or raise ``NotCovered`` if etcd can be restored."""
     if not plane.faults.is_spent("restore etcd"):
         raise NotCovered("a restore of etcd can reuse versions")
     return ""
 
 
 def refine_step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> str:
-    """Check one write. The state is the reason why the last write is not covered, or ""."""
+    """Check that the write ``seen`` is an abstract ``update`` step.
+
+    Return the reason why the proof does not cover this write, or "" if it does. ``gap`` is that
+    result for the previous write.
+    """
     request = seen.request
     if seen.verb == "created":
         return ""
@@ -40,6 +45,7 @@ def refine_step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPl
     if stored is None or stored.value != seen.before:
         return "several writes of one object in one step"
     base = request.resource_version or 0
+    # Renumber the three versions from 0, in order.
     rank = sorted({stored.mod_revision, base, seen.resource_version}).index
     run = Execution.start(cas, Version=range(3), current=rank(stored.mod_revision))
     try:

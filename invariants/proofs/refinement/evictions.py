@@ -32,7 +32,13 @@ DELETION_TIMEOUT = 120
 
 @frozen
 class SyncSnapshot:
-    """What a sync's cache showed: the budget's version, its live and its ready pods, the time."""
+    """What the disruption controller's cache showed in one sync.
+
+    - ``version``: the budget's resourceVersion.
+    - ``live``: the names of the selected pods that are not terminating. ``ready`` are the ready
+      ones.
+    - ``now``: the controller's clock.
+    """
 
     version: int
     live: frozenset[str]
@@ -42,13 +48,18 @@ class SyncSnapshot:
 
 @frozen
 class AbstractBudgets:
-    """The abstract state of each budget by UID, and the reading behind each pending write."""
+    """The state of the refinement.
+
+    - ``states``: the abstract state of each budget, by UID.
+    - ``pending``: each status update in flight, with the snapshot from which it was computed.
+    """
 
     states: FrozenMap[str, ConcreteState] = FrozenMap()
     pending: frozenset[tuple[Request, SyncSnapshot]] = frozenset()
 
 
 def start_refinement(plane: ControlPlane) -> AbstractBudgets:
+    """Return the abstract state of the initial budgets, or raise ``NotCovered``."""
     if plane.etcd is not None:
         raise NotCovered("an eviction's reads are not atomic with a replicated etcd")
     if not plane.faults.is_spent("restore etcd"):
@@ -79,6 +90,7 @@ def _initial_budget_state(budget: PodDisruptionBudget, version: int) -> Concrete
 def refine_step(
     budgets: AbstractBudgets, before: ControlPlane, seen: Any, after: ControlPlane
 ) -> AbstractBudgets:
+    """Take the abstract steps that correspond to the observation ``seen``."""
     if isinstance(seen, Asked):
         return (
             _record_sync_snapshot(budgets, seen)
@@ -95,82 +107,84 @@ def refine_step(
         values = _initial_budget_state(seen.obj, seen.resource_version)
         return evolve(budgets, states=budgets.states.set(seen.uid, values))
     run, status = Execution(evictions, budgets.states[seen.uid]), seen.obj.status
-    readings = [reading for request, reading in budgets.pending if request == seen.request]
+    snapshots = [snapshot for request, snapshot in budgets.pending if request == seen.request]
     is_recounted = evolve(status, disruptions_allowed=0) != evolve(
         seen.before.status, disruptions_allowed=0
     )
     if isinstance(seen.request, Evict):
         run.take("grant", seen.request.key.partition("/")[2], seen.resource_version)
-    elif readings and (is_recounted or status.disruptions_allowed):
-        _refine_status_write(run, seen, readings[0], before)
+    elif snapshots and (is_recounted or status.disruptions_allowed):
+        _refine_status_write(run, seen, snapshots[0], before)
     else:
         run.take("write_otherwise", status.disruptions_allowed, seen.resource_version)
-    listed = sorted(name for (name,) in run["disrupted"])
+    disrupted = sorted(name for (name,) in run["disrupted"])
     run.expect(f"disruptionsAllowed of {seen.key}", run["allowed"], status.disruptions_allowed)
-    run.expect(f"disruptedPods of {seen.key}", listed, sorted(status.disrupted_pods))
+    run.expect(f"disruptedPods of {seen.key}", disrupted, sorted(status.disrupted_pods))
     pending = frozenset(each for each in budgets.pending if each[0] != seen.request)
     return AbstractBudgets(budgets.states.set(seen.uid, run.values), pending)
 
 
-def _record_sync_snapshot(budgets: AbstractBudgets, seen: Asked) -> AbstractBudgets:
-    view, request = seen.view, seen.request
-    budget = view.get(PodDisruptionBudget, str(seen.key))
+def _record_sync_snapshot(budgets: AbstractBudgets, call: Asked) -> AbstractBudgets:
+    view, request = call.view, call.request
+    budget = view.get(PodDisruptionBudget, str(call.key))
     if budget is None or not isinstance(request, UpdateStatus):
         return budgets
     pods = [pod for pod in pods_covered_by(budget, view.list(Pod)) if not is_deleting(pod)]
-    reading = SyncSnapshot(
+    snapshot = SyncSnapshot(
         view.resource_version(budget) or 0,
         frozenset(pod.metadata.name for pod in pods),
         frozenset(pod.metadata.name for pod in pods if is_ready(pod)),
         view.now,
     )
     others = frozenset(each for each in budgets.pending if each[0] != request)
-    return evolve(budgets, pending=others | {(request, reading)})
+    return evolve(budgets, pending=others | {(request, snapshot)})
 
 
 def _refine_status_write(
-    run: Execution, seen: ApiEvent, reading: SyncSnapshot, plane: ControlPlane
+    run: Execution, write: ApiEvent, snapshot: SyncSnapshot, plane: ControlPlane
 ) -> None:
-    status = seen.obj.status
-    if any((name,) in run["seen_deleted"] for name in reading.live):
+    """Replay the sync that computed this status, from the snapshot of its cache."""
+    status = write.obj.status
+    if any((name,) in run["seen_deleted"] for name in snapshot.live):
         raise NotCovered("a name that is used again, or a cache that goes back in time")
-    for name, since in seen.before.status.disrupted_pods.items():
-        if name in reading.live:
-            if reading.now - since >= DELETION_TIMEOUT:
+    for name, since in write.before.status.disrupted_pods.items():
+        if name in snapshot.live:
+            if snapshot.now - since >= DELETION_TIMEOUT:
                 raise NotCovered("an entry of disruptedPods that times out")
             continue
-        pod = plane.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
+        pod = plane.object(Pod.kind, f"{write.obj.metadata.namespace}/{name}")
         if (name,) not in run["deleted"]:
             if pod is not None and not is_deleting(pod):
                 raise NotCovered("an evicted pod that the cache does not show yet")
             run.take("delete_otherwise", name)
         run.take("observe_deletion", name)
-    run.take("begin_sync", reading.version)
-    for name in sorted(reading.ready):
+    run.take("begin_sync", snapshot.version)
+    for name in sorted(snapshot.ready):
         if run.is_enabled("count_healthy", name):
             run.take("count_healthy", name)
-    desired = desired_healthy(seen.obj, status.expected_pods)
-    run.take("publish", desired, status.disruptions_allowed, seen.resource_version)
-    run.expect(f"currentHealthy of {seen.key}", run["tally"], status.current_healthy)
+    desired = desired_healthy(write.obj, status.expected_pods)
+    run.take("publish", desired, status.disruptions_allowed, write.resource_version)
+    run.expect(f"currentHealthy of {write.key}", run["tally"], status.current_healthy)
 
 
 def _refine_eviction(
-    budgets: AbstractBudgets, seen: ApiEvent, plane: ControlPlane
+    budgets: AbstractBudgets, write: ApiEvent, plane: ControlPlane
 ) -> AbstractBudgets:
-    pod, states = seen.before, budgets.states
-    is_removed = seen.verb == "deleted" or is_deleting(seen.obj)
+    """Take the abstract ``evict`` step for a ready pod, in the budgets that select it."""
+    pod, states = write.before, budgets.states
+    is_removed = write.verb == "deleted" or is_deleting(write.obj)
     if not is_removed or is_deleting(pod) or not is_ready(pod) or pod.status.phase != "Running":
         return budgets
     name = pod.metadata.name
-    guards = [
+    covering = [
         budget.metadata.uid
         for budget in plane.objects(PodDisruptionBudget.kind)
         if pods_covered_by(budget, [pod])
     ]
     granting = [uid for uid, values in states.items() if (name,) in values["granted"]]
-    if guards and granting and not set(guards) & set(granting):
+    if covering and granting and not set(covering) & set(granting):
         raise NotCovered("a budget that is replaced during an eviction")
-    for uid in [uid for uid in guards if uid in granting] or guards:
+    for uid in [uid for uid in covering if uid in granting] or covering:
         run = Execution(evictions, states[uid])
         run.take("evict", name)
         states = states.set(uid, run.values)

@@ -3,9 +3,12 @@
 The abstraction function takes each member's term, vote and log from its synced disk, with compacted
 entries remembered, and ``leader_log`` from the leader's memory. A step of the model can stand for
 several abstract steps, because one sync completes a batch of writes. The messages that waited for
-the sync say which. After them, the abstract member must equal the disk. A message that leaves
-early therefore moves the abstract member ahead of its disk, and is caught at once. While no write
-is pending, the member's memory must equal the abstract member too.
+the sync say which. After them, the abstract member must equal the disk. A message that leaves early
+therefore moves the abstract member ahead of its disk, and is caught at once. While no write is
+pending, the member's memory must equal the abstract member too.
+
+The notation is that of the proof: ``n`` is a member, ``c`` a candidate, ``w`` the term of a leader,
+``(i, t)`` the index and term of an entry, and ``k`` a commit index.
 """
 
 from __future__ import annotations
@@ -52,6 +55,7 @@ def _initial_state(ids: tuple[int, ...], voters: int) -> ConcreteState:
 def refine_step(
     values: ConcreteState, before: RaftGroup, _: None, after: RaftGroup
 ) -> ConcreteState:
+    """Take the abstract steps for each member that changed or sent a message."""
     if after.members is before.members and after.network is before.network:
         return values
     run, sent = Execution(raft, values), _new_messages(before, after)
@@ -63,6 +67,7 @@ def refine_step(
 
 
 def _new_messages(before: RaftGroup, after: RaftGroup) -> dict[int, list[Message]]:
+    """Return the messages that the step put on the network, by sender."""
     sent: dict[int, list[Message]] = {}
     if after.network is not before.network:
         for link, queue in after.network.queues.items():
@@ -80,8 +85,8 @@ def _is_unchanged(old: Member, node: Node) -> bool:
     """Return whether the member had no write pending before, and the same term, vote and log."""
     if old.memory is None or old.memory.writes:
         return False
-    was = old.memory.node
-    return was.term == node.term and was.vote == node.vote and was.log is node.log
+    old_node = old.memory.node
+    return old_node.term == node.term and old_node.vote == node.vote and old_node.log is node.log
 
 
 class _MemberStepMapper:
@@ -91,22 +96,23 @@ class _MemberStepMapper:
         self.run, self.n = run, n
 
     def check(self, old: Member, new: Member, sent: list[Message]) -> None:
+        """Take the abstract steps from ``old`` to ``new``, and compare the resulting states."""
         run, n, disk = self.run, self.n, new.disk.synced
-        was, node = (None if each.memory is None else each.memory.node for each in (old, new))
+        old_node, node = (None if each.memory is None else each.memory.node for each in (old, new))
         start = run.values
         if old.memory and old.memory.writes and old.memory.writes[0].stable == disk:
             for message in old.memory.writes[0].messages:  # after a crash they count as lost
                 self.send(message)
         if disk is not old.disk.synced:
             self.persist(disk)
-        if node is None and was is not None:
+        if node is None and old_node is not None:
             run.take("crash", n)
         if node is not None and node.role is Role.LEADER:
-            self.lead(was, node)
+            self.take_leader_steps(old_node, node)
         for message in sent:
             self.send(message)
-        if node is not None and (was is None or node.commit != was.commit):
-            self.learn(node, 0 if was is None else was.commit)
+        if node is not None and (old_node is None or node.commit != old_node.commit):
+            self.apply_newly_committed(node, 0 if old_node is None else old_node.commit)
         if new.memory and not (old.memory and old.memory.to_apply is new.memory.to_apply):
             for entry in new.memory.to_apply:
                 if not old.memory or entry not in old.memory.to_apply:
@@ -139,11 +145,11 @@ class _MemberStepMapper:
 
     # What becomes durable.
 
-    def enter(self, term: int) -> None:
+    def enter_term(self, term: int) -> None:
         if (self.n, term) not in self.run["term"]:
             self.run.take("enter_term", self.n, term)
 
-    def copy(self, w: int, index: int) -> int:
+    def copy_leader_log(self, w: int, index: int) -> int:
         """Copy the log of the leader of ``w`` up to ``index``, and return the term there."""
         source = self.terms_in("leader_log", w)
         if index >= len(source):
@@ -155,31 +161,35 @@ class _MemberStepMapper:
 
     def persist(self, disk: PersistentState) -> None:
         """Take the steps that no message announces: a new term, and the entries of a torn write."""
-        self.enter(disk.term)
+        self.enter_term(disk.term)
         last = disk.log.last_index, disk.log.last_term
         if (self.n, *last) not in self.run["log"]:
             sources = [w for w, *entry in self.run["leader_log"] if tuple(entry) == last]
-            self.copy(max(sources, default=last[1]), last[0])
+            self.copy_leader_log(max(sources, default=last[1]), last[0])
 
     def compare(self, where: str, state: PersistentState | Node) -> None:
+        """Raise ``NotAStep`` unless the abstract term, vote and log equal those of ``state``."""
         run, n = self.run, self.n
         votes = [c for voter, c in run["voted_for"] if voter == n]
         run.expect(f"member {n}'s term {where}", self.term(), state.term)
         run.expect(f"member {n}'s vote {where}", min(votes, default=0), state.vote)
         self.compare_log(f"member {n}'s log {where}", "log", "value", n, state.log)
 
-    def compare_log(self, what: str, relation: str, values: str, owner: int, log: Log) -> None:
+    def compare_log(self, log_name: str, relation: str, values: str, owner: int, log: Log) -> None:
         terms, stored = self.terms_in(relation, owner), self.run[values]
         concrete = [log.compacted_term, *(entry.term for entry in log.entries)]
-        where = f"the list of terms from index {log.compacted} in {what}"
-        self.run.expect(where, terms[log.compacted :], concrete)
+        description = f"the list of terms from index {log.compacted} in {log_name}"
+        self.run.expect(description, terms[log.compacted :], concrete)
         for i, entry in enumerate(log.entries, log.compacted + 1):
             if (i, stored.get((owner, i))) != (entry.index, _entry_value(entry)):
-                raise NotAStep(f"{what} has {entry.sentence()} at index {i}; its leader had not")
+                raise NotAStep(
+                    f"{log_name} has {entry.sentence()} at index {i}; its leader had not"
+                )
 
     # What is sent.
 
     def send(self, message: Message) -> None:
+        """Take the abstract step that this sent message announces, if there is one."""
         run, n, kind, term = self.run, self.n, message.type, message.term
         if message.reject:
             return
@@ -190,8 +200,10 @@ class _MemberStepMapper:
             self.vote(message.target, term)
         elif kind is MessageType.APP_RESP and message.index:
             if not self.has_acked(n, term, message.index):
-                self.enter(term)
-                run.take("acknowledge", n, term, message.index, self.copy(term, message.index))
+                self.enter_term(term)
+                run.take(
+                    "acknowledge", n, term, message.index, self.copy_leader_log(term, message.index)
+                )
         elif kind in (MessageType.APP, MessageType.SNAP, MessageType.HEARTBEAT):
             self.check_request(message)
 
@@ -199,20 +211,23 @@ class _MemberStepMapper:
         if c == self.n:
             self.run.take("campaign", c, term, *self.last_entry())
             return
-        self.enter(term)
-        asked = [(i, u) for d, t, i, u in self.run["requested"] if (d, t) == (c, term)]
-        self.run.take("vote", self.n, c, term, *min(asked, default=(0, 0)), *self.last_entry())
+        self.enter_term(term)
+        requests = [(i, u) for d, t, i, u in self.run["requested"] if (d, t) == (c, term)]
+        self.run.take("vote", self.n, c, term, *min(requests, default=(0, 0)), *self.last_entry())
 
     def check_request(self, message: Message) -> None:
         """Check that ``leader_log`` and ``committed`` stand for what a leader's message says."""
         run, w, snapshot = self.run, message.term, message.snapshot
-        named = [(message.index, message.log_term), *((e.index, e.term) for e in message.entries)]
+        entry_ids = [
+            (message.index, message.log_term),
+            *((e.index, e.term) for e in message.entries),
+        ]
         commit = message.commit
         if snapshot is not None:
-            named, commit = [(snapshot.index, snapshot.term)], snapshot.index
+            entry_ids, commit = [(snapshot.index, snapshot.term)], snapshot.index
         is_from_the_log = all(
-            (w, i, t) in run["leader_log"] and i == named[0][0] + offset
-            for offset, (i, t) in enumerate(named)
+            (w, i, t) in run["leader_log"] and i == entry_ids[0][0] + offset
+            for offset, (i, t) in enumerate(entry_ids)
         ) and all(run["leader_value"].get((w, e.index)) == _entry_value(e) for e in message.entries)
         if (self.n, w) not in run["elected"] or not is_from_the_log:
             raise NotAStep(f"{message.sentence()} is not from the log of that term's leader")
@@ -225,30 +240,32 @@ class _MemberStepMapper:
 
     # What happens in memory.
 
-    def lead(self, was: Node | None, node: Node) -> None:
+    def take_leader_steps(self, old_node: Node | None, node: Node) -> None:
+        """Take the steps of a leader: its election, its new entries and its commit."""
         run, n, w = self.run, self.n, node.term
-        if was is None or was.role is not Role.LEADER or was.term != w:
-            run.take("become_leader", n, w, self.quorum("voted", w, n))
-        elif was.log is node.log and was.commit == node.commit:
+        if old_node is None or old_node.role is not Role.LEADER or old_node.term != w:
+            run.take("become_leader", n, w, self.best_quorum("voted", w, n))
+        elif old_node.log is node.log and old_node.commit == node.commit:
             return
         for entry in node.log.entries_after(Index(len(self.terms_in("leader_log", w)) - 1)):
             if entry.change is not None:
                 raise NotCovered("a membership change")
             run.take("propose", n, w, entry.index, _entry_value(entry))
         self.compare_log(f"leader {n}'s log", "leader_log", "leader_value", w, node.log)
-        if was is not None and node.commit > was.commit:
+        if old_node is not None and node.commit > old_node.commit:
             entry_id = node.commit, node.log.term_at(node.commit) or 0
-            run.take("commit", w, *entry_id, self.quorum("acked", w, *entry_id))
+            run.take("commit", w, *entry_id, self.best_quorum("acked", w, *entry_id))
 
-    def quorum(self, relation: str, *message: int) -> Hashable:
+    def best_quorum(self, relation: str, *message: int) -> Hashable:
         """Return the quorum with the most members that sent this message."""
         senders = {n for n in self.run["Node"] if (n, *message) in self.run[relation]}
         quorums: tuple[tuple[int, ...], ...] = self.run["Quorum"]
         return min(quorums, key=lambda q: len(set(q) - senders))
 
-    def learn(self, node: Node, known: int) -> None:
-        """Check what a higher commit index covers, even if it is not handed out for applying
-        yet.
+    def apply_newly_committed(self, node: Node, known: int) -> None:
+        """Check and abstractly apply what a higher commit index covers.
+
+        This includes entries that the node has not yet handed to its application.
         """
         log = node.log
         if node.commit > log.last_index:

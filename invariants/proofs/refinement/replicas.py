@@ -34,7 +34,14 @@ EXPECTATIONS_TIMEOUT = 300
 
 @frozen
 class AbstractRun:
-    """An abstract run. ``cached`` and ``synced_at`` are as of the last sync."""
+    """The abstract run of one ReplicaSet.
+
+    - ``values``: the abstract state.
+    - ``replica_set``, ``process``, ``faults``: the ReplicaSet, its controller's process and the
+      fault budget when the run started.
+    - ``cached``: the UIDs of its active pods in the cache, as of the last sync.
+    - ``synced_at``: when the abstract controller last took a ``sync`` step.
+    """
 
     values: ConcreteState
     replica_set: ReplicaSet
@@ -57,6 +64,7 @@ def start_refinement(plane: ControlPlane) -> AbstractRuns:
 def refine_step(
     runs: AbstractRuns, before: ControlPlane, seen: Any, after: ControlPlane
 ) -> AbstractRuns:
+    """Advance each ReplicaSet's abstract run by the observation ``seen``, or start one."""
     if isinstance(seen, ApiEvent):
         if seen.kind not in (Pod.kind, ReplicaSet.kind):
             return runs
@@ -81,90 +89,103 @@ def _counts_as_replica(rs: ReplicaSet, pod: Pod | None) -> bool:
     return pod is not None and is_controlled_by(pod, rs) and is_active_for(rs, pod)
 
 
-def _cached_replica_uids(rs: ReplicaSet, seen: ReconcileBegan) -> frozenset[str]:
-    pods = seen.view.managed_by(Pod, rs.metadata.uid)
+def _cached_replica_uids(rs: ReplicaSet, sync: ReconcileBegan) -> frozenset[str]:
+    pods = sync.view.managed_by(Pod, rs.metadata.uid)
     return frozenset(pod.metadata.uid for pod in pods if _counts_as_replica(rs, pod))
 
 
-def _start_abstract_run(key: str, seen: ReconcileBegan, plane: ControlPlane) -> AbstractRun | None:
+def _start_abstract_run(key: str, sync: ReconcileBegan, plane: ControlPlane) -> AbstractRun | None:
     """Start an abstract run if the state is one of the proof's initial states."""
     rs = plane.object(ReplicaSet.kind, key)
-    lag = min(plane.synced(seen.process, kind) for kind in (Pod.kind, ReplicaSet.kind))
-    if lag < plane.store.revision:
-        if lag < plane.store.compact_revision:
+    cache_revision = min(plane.synced(sync.process, kind) for kind in (Pod.kind, ReplicaSet.kind))
+    if cache_revision < plane.store.revision:
+        if cache_revision < plane.store.compact_revision:
             return None
-        kinds = {event.current.value.kind for event in plane.store.events_after(lag)}
+        kinds = {event.current.value.kind for event in plane.store.events_after(cache_revision)}
         if kinds & {Pod.kind, ReplicaSet.kind}:
             return None
-    expected = seen.memory.get(rs.metadata.uid)
-    if expected is not None and (expected.creations > 0 or expected.deletions):
+    expectations = sync.memory.get(rs.metadata.uid)
+    if expectations is not None and (expectations.creations > 0 or expectations.deletions):
         return None
-    if is_deleting(rs) or selects_cached_orphan(seen.view, rs, Pod):
+    if is_deleting(rs) or selects_cached_orphan(sync.view, rs, Pod):
         return None
     pods = sum(_counts_as_replica(rs, pod) for pod in plane.objects(Pod.kind))
-    cached = _cached_replica_uids(rs, seen)
+    cached = _cached_replica_uids(rs, sync)
     run = Execution.start(
         replicas, desired=rs.spec.replicas, burst=BURST_REPLICAS, pods=pods, cached=len(cached)
     )
-    return _refine_sync(AbstractRun(run.values, rs, seen.process, plane.faults, cached), seen)
+    return _refine_sync(AbstractRun(run.values, rs, sync.process, plane.faults, cached), sync)
 
 
 def _advance_abstract_run(
-    key: str, state: AbstractRun, seen: Any, plane: ControlPlane
+    key: str, state: AbstractRun, observation: Any, plane: ControlPlane
 ) -> AbstractRun | None:
     """Return the run after an observation, or None if an assumption of the proof has failed."""
-    if isinstance(seen, StoppedLeading | Corrupted) or plane.faults != state.faults:
+    if isinstance(observation, StoppedLeading | Corrupted) or plane.faults != state.faults:
         return None
-    if isinstance(seen, ApiEvent):
-        return _refine_write(key, state, seen)
-    if seen.process != state.process:
+    if isinstance(observation, ApiEvent):
+        return _refine_write(key, state, observation)
+    if observation.process != state.process:
         return None
-    if isinstance(seen, Answered):
-        return state if seen.response.ok or isinstance(seen.request, UpdateStatus) else None
-    if str(seen.key) != key:
+    if isinstance(observation, Answered):
+        return (
+            state
+            if observation.response.ok or isinstance(observation.request, UpdateStatus)
+            else None
+        )
+    if str(observation.key) != key:
         return state
-    if isinstance(seen, ReconcileBegan):
-        return _refine_sync(state, seen)
+    if isinstance(observation, ReconcileBegan):
+        return _refine_sync(state, observation)
     run = Execution(replicas, state.values)
     run.expect(f"the number of pods that the sync of {key} left to create", 0, run["to_create"])
     run.expect(f"the number of pods that the sync of {key} left to delete", 0, run["to_delete"])
     return state
 
 
-def _refine_sync(state: AbstractRun, seen: ReconcileBegan) -> AbstractRun | None:
-    run, cached = Execution(replicas, state.values), _cached_replica_uids(state.replica_set, seen)
+def _refine_sync(state: AbstractRun, sync: ReconcileBegan) -> AbstractRun | None:
+    """Replay the events that the cache received, then take a ``sync`` step if enabled.
+
+    Return None if the expectations have expired or there is an orphan to adopt.
+    """
+    run, cached = Execution(replicas, state.values), _cached_replica_uids(state.replica_set, sync)
     for _ in cached - state.cached:
         run.take("observe_creation")
     for _ in state.cached - cached:
         run.take("observe_deletion")
-    has_expired = run["expected"] > 0 and seen.view.now - state.synced_at > EXPECTATIONS_TIMEOUT
-    if has_expired or selects_cached_orphan(seen.view, state.replica_set, Pod):
+    has_expired = run["expected"] > 0 and sync.view.now - state.synced_at > EXPECTATIONS_TIMEOUT
+    if has_expired or selects_cached_orphan(sync.view, state.replica_set, Pod):
         return None
     if run.is_enabled("sync"):
         run.take("sync")
-        state = evolve(state, synced_at=seen.view.now)
+        state = evolve(state, synced_at=sync.view.now)
     return evolve(state, values=run.values, cached=cached) if run.steps else state
 
 
-def _refine_write(key: str, state: AbstractRun, seen: ApiEvent) -> AbstractRun | None:
+def _refine_write(key: str, state: AbstractRun, write: ApiEvent) -> AbstractRun | None:
+    """Take the step for a pod creation or deletion.
+
+    Return None if the write is one that the proof excludes.
+    """
     rs = state.replica_set
-    if seen.kind == ReplicaSet.kind:
-        is_edited = seen.key == key and (seen.obj.spec != rs.spec or is_deleting(seen.obj))
+    if write.kind == ReplicaSet.kind:
+        is_edited = write.key == key and (write.obj.spec != rs.spec or is_deleting(write.obj))
         return None if is_edited else state
-    had, has = (
-        _counts_as_replica(rs, seen.before),
-        seen.verb != "deleted" and _counts_as_replica(rs, seen.obj),
+    counted_before, counts_now = (
+        _counts_as_replica(rs, write.before),
+        write.verb != "deleted" and _counts_as_replica(rs, write.obj),
     )
-    if had == has:
+    if counted_before == counts_now:
         return state
-    if seen.by != state.process or not isinstance(seen.request, Create | Delete):
+    if write.by != state.process or not isinstance(write.request, Create | Delete):
         return None
     run = Execution(replicas, state.values)
-    run.take("create_pod" if has else "delete_pod")
+    run.take("create_pod" if counts_now else "delete_pod")
     return evolve(state, values=run.values)
 
 
 def coverage_gap(runs: AbstractRuns) -> str:
+    """Return why the proof does not cover some ReplicaSet now, or "" if it covers all."""
     is_covered = all(run is not None for run in runs.values())
     return "" if is_covered else "a fault or an edit, after which the cache has not caught up"
 

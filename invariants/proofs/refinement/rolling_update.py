@@ -32,7 +32,12 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class SyncRecord:
-    """A sync in progress: its cached objects, and its requests so far. ``gap``: why not covered."""
+    """One sync of the Deployment controller.
+
+    - ``gap``: why the proof does not cover it, or "".
+    - ``deployment``, ``owned``: the Deployment and its ReplicaSets in the cache when it began.
+    - ``requests``: the requests that it has sent so far.
+    """
 
     gap: str = ""
     deployment: Deployment | None = None
@@ -47,30 +52,31 @@ SyncRecords = FrozenMap[tuple[str, str], SyncRecord]
 def refine_step(
     syncs: SyncRecords, before: ControlPlane, seen: Any, after: ControlPlane
 ) -> SyncRecords:
+    """Record the requests of each sync, and check the sync when it ends."""
     if not seen.process.startswith(DEPLOYMENT_CONTROLLER):
         return syncs
     if isinstance(seen, Answered):
         if not seen.response.ok and isinstance(seen.request, Create | Update):
-            for where, each in syncs.items():
+            for sync_id, each in syncs.items():
                 if seen.request in each.requests:
-                    syncs = syncs.set(where, SyncRecord("a write of the sync failed"))
+                    syncs = syncs.set(sync_id, SyncRecord("a write of the sync failed"))
         return syncs
-    where = seen.process, str(seen.key)
+    sync_id = seen.process, str(seen.key)
     if isinstance(seen, ReconcileBegan):
-        return syncs.set(where, _begin_sync(seen))
-    sync = syncs.get(where)
+        return syncs.set(sync_id, _begin_sync(seen))
+    sync = syncs.get(sync_id)
     if sync is None or sync.gap:
         return syncs
     if isinstance(seen, Asked):
-        return syncs.set(where, evolve(sync, requests=(*sync.requests, seen.request)))
+        return syncs.set(sync_id, evolve(sync, requests=(*sync.requests, seen.request)))
     if sync.deployment is not None:
         _check_sync_refines(sync.deployment, sync)
-    return syncs.discard(where)
+    return syncs.discard(sync_id)
 
 
-def _begin_sync(seen: ReconcileBegan) -> SyncRecord:
-    view = seen.view
-    deployment = view.get(Deployment, str(seen.key))
+def _begin_sync(began: ReconcileBegan) -> SyncRecord:
+    view = began.view
+    deployment = view.get(Deployment, str(began.key))
     if deployment is None or is_deleting(deployment):
         return SyncRecord()
     spec = deployment.spec
@@ -88,6 +94,7 @@ def _begin_sync(seen: ReconcileBegan) -> SyncRecord:
 
 
 def _abstract_replica_counts(deployment: Deployment, sets: list[ReplicaSet]) -> dict[str, int]:
+    """Return the proof's variables: the desired and available pods, new and old."""
     current = next((rs for rs in sets if has_current_template(rs, deployment)), None)
     sums = dict.fromkeys(("new", "new_available", "old", "old_available"), 0)
     for rs in sets:
@@ -98,6 +105,7 @@ def _abstract_replica_counts(deployment: Deployment, sets: list[ReplicaSet]) -> 
 
 
 def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
+    """Raise ``NotAStep`` unless the sync's writes are the abstract controller's step."""
     written = [each.obj for each in sync.requests if isinstance(each, Create | Update)]
     sets = {rs.metadata.name: rs for rs in (*sync.owned, *written) if isinstance(rs, ReplicaSet)}
     old, new = (
@@ -108,9 +116,9 @@ def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
         len(sets) > len(sync.owned) or any(o.kind == Deployment.kind for o in written)
     ):
         return  # it created an empty ReplicaSet or annotated the Deployment, and will sync again
-    bounds, size = rollout_bounds(deployment), deployment.spec.replicas
-    limits = {"max_surge": bounds.most - size, "max_unavailable": size - bounds.least}
-    run = Execution.start(rollout, replicas=size, **limits, **old)
+    bounds, replicas = rollout_bounds(deployment), deployment.spec.replicas
+    limits = {"max_surge": bounds.most - replicas, "max_unavailable": replicas - bounds.least}
+    run = Execution.start(rollout, replicas=replicas, **limits, **old)
     if run.is_enabled("scale_new"):
         run.take("scale_new")
     else:
@@ -118,6 +126,7 @@ def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
         healthy = old["old_available"] - new["old_available"]
         # Search for the step, so that a sync that does nothing when it could is caught too.
         steps = [(removed - healthy, healthy)] if removed else []
+        # Candidates for the arguments of scale_old: (unhealthy, healthy) pods removed.
         steps += [
             (u, h)
             for u in range(old["old"] - old["old_available"] + 1)

@@ -60,6 +60,8 @@ _DROP_SERVER_FIELDS_PATCH = {
         ),
     }
 }
+"""A merge patch that removes the metadata that the API server sets itself."""
+
 _ALLOCATION_KINDS = ("RangeAllocation", "IPAddress")
 
 
@@ -84,18 +86,24 @@ def apiserver_rejects_exactly_invalid_requests(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ObservedExchanges
 ) -> Iterator[str]:
     """A request fails if and only if a precondition, validation or admission forbids it."""
-    it = http_exchange_of(observed[0], before)
-    if not it.is_predictable:
-        is_object = it.is_accepted and it.sends_object and not it.sent.subresource
-        reasons = [(422, why) for why in object_errors(it.response)] if is_object else []
-        if it.sent.is_arbitrary and it.seen.code >= 500:
-            yield f"{it.seen.sentence()}, a server error: {it.response.get('message')}"
+    exchange = http_exchange_of(observed[0], before)
+    if not exchange.is_predictable:
+        is_object = exchange.is_accepted and exchange.sends_object and not exchange.sent.subresource
+        reasons = [(422, why) for why in object_errors(exchange.response)] if is_object else []
+        if exchange.sent.is_arbitrary and exchange.seen.code >= 500:
+            yield f"{exchange.seen.sentence()}, a server error: {exchange.response.get('message')}"
     else:
-        reasons = [*it.option_rejections(), *(it.rejections() if it.sent.name else ())]
-        if it.sent.name and not it.is_accepted and not reasons:
-            yield f"{it.seen.sentence()}, although it is valid: {it.response.get('message')}"
-    if reasons and it.seen.code not in dict(reasons):
-        yield f"{it.seen.sentence()}; expected {reasons[0][0]}, because {reasons[0][1]}"
+        reasons = [
+            *exchange.option_rejections(),
+            *(exchange.rejections() if exchange.sent.name else ()),
+        ]
+        if exchange.sent.name and not exchange.is_accepted and not reasons:
+            yield (
+                f"{exchange.seen.sentence()}, although it "
+                f"is valid: {exchange.response.get('message')}"
+            )
+    if reasons and exchange.seen.code not in dict(reasons):
+        yield f"{exchange.seen.sentence()}; expected {reasons[0][0]}, because {reasons[0][1]}"
 
 
 @transition(
@@ -108,60 +116,67 @@ def write_stores_requested_fields_and_defaults(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ObservedExchanges
 ) -> Iterator[str]:
     """A write stores what it asks for in its subresource, the defaults, and nothing else."""
-    it = http_exchange_of(observed[0], before)
-    if not it.is_accepted or not it.is_predictable:
+    exchange = http_exchange_of(observed[0], before)
+    if not exchange.is_accepted or not exchange.is_predictable:
         return
-    part, errors = it.sent.subresource, list[str]()
-    if part == "binding" and not it.is_dry_run:
-        pod = thaw(it.seen.new)
+    subresource, errors = exchange.sent.subresource, list[str]()
+    if subresource == "binding" and not exchange.is_dry_run:
+        pod = thaw(exchange.seen.new)
         changes = {
-            "metadata": it.body["metadata"],
-            "spec": {"nodeName": it.body["target"]["name"]},
+            "metadata": exchange.body["metadata"],
+            "spec": {"nodeName": exchange.body["target"]["name"]},
             "status": {
                 "nominatedNodeName": None,
                 "conditions": value_at_path(pod, "status.conditions"),
             },
         }
-        errors += _content_differences(apply_merge_patch(it.old, changes), pod)
+        errors += _content_differences(apply_merge_patch(exchange.old, changes), pod)
         if not any(
             (c["type"], c["status"]) == ("PodScheduled", "True")
             for c in value_at_path(pod, "status.conditions", ())
         ):
             errors.append("the pod lacks the condition PodScheduled=True")
-    elif part == "scale":
+    elif subresource == "scale":
         for path in ("spec.replicas", "status.replicas"):
             errors += describe_field_differences(
-                value_at_path(it.expected, path, 0),
-                value_at_path(it.response, path, 0),
+                value_at_path(exchange.expected, path, 0),
+                value_at_path(exchange.response, path, 0),
                 FieldSchema(""),
                 f".{path}",
             )
-        errors += () if it.is_dry_run else _content_differences(it.expected, thaw(it.seen.new))
-    elif it.sends_object and it.requested is not None:
-        expected, found = (
-            _without_derived_conditions(each, it) for each in (it.expected, it.response)
+        errors += (
+            ()
+            if exchange.is_dry_run
+            else _content_differences(exchange.expected, thaw(exchange.seen.new))
         )
-        errors += (*_content_differences(expected, found), *_metadata_errors(it))
+    elif exchange.sends_object and exchange.requested is not None:
+        expected, found = (
+            _without_derived_conditions(each, exchange)
+            for each in (exchange.expected, exchange.response)
+        )
+        errors += (*_content_differences(expected, found), *_metadata_errors(exchange))
     if (
-        it.sent.type == "merge" and list(it.body) == ["metadata"] and openapi_type_of(it.old)
+        exchange.sent.type == "merge"
+        and list(exchange.body) == ["metadata"]
+        and openapi_type_of(exchange.old)
     ):  # in any version of the kind
         for event in after.store.events_after(before.store.revision):
-            if event.previous and event.current.value.kind == it.old["kind"]:
-                was, now = (encode_object(each.value) for each in (event.previous, event.current))
-                if was["kind"] == "Pod" and not part:
-                    add_default_tolerations(was["spec"])
-                errors += _content_differences(was | {"metadata": now["metadata"]}, now)
-    yield from (f"{it.seen.sentence()}, but {each}" for each in errors)
+            if event.previous and event.current.value.kind == exchange.old["kind"]:
+                old, new = (encode_object(each.value) for each in (event.previous, event.current))
+                if old["kind"] == "Pod" and not subresource:
+                    add_default_tolerations(old["spec"])
+                errors += _content_differences(old | {"metadata": new["metadata"]}, new)
+    yield from (f"{exchange.seen.sentence()}, but {each}" for each in errors)
 
 
-def _without_derived_conditions(obj: Any, it: HttpExchange) -> Any:
+def _without_derived_conditions(obj: Any, exchange: HttpExchange) -> Any:
     """Drop the conditions that follow the phase, if the request changes that of a started pod.
 
     The model derives them on every read. In Kubernetes, they stay until the kubelet's next write.
     """
-    is_started = obj["kind"] == "Pod" and value_at_path(it.old, "status.startTime")
-    if not is_started or value_at_path(it.old, "status.phase") == value_at_path(
-        it.expected, "status.phase"
+    is_started = obj["kind"] == "Pod" and value_at_path(exchange.old, "status.startTime")
+    if not is_started or value_at_path(exchange.old, "status.phase") == value_at_path(
+        exchange.expected, "status.phase"
     ):
         return obj
     derived = ("PodReadyToStartContainers", "Initialized", "ContainersReady")
@@ -171,72 +186,89 @@ def _without_derived_conditions(obj: Any, it: HttpExchange) -> Any:
     return apply_merge_patch(obj, {"status": {"conditions": kept}})
 
 
-def _update_ownership_errors(it: HttpExchange) -> Iterator[str]:
-    """A manager takes over the top-level fields that its merge patch changes, and no others."""
-    part = it.sent.subresource or "spec"
+def _update_ownership_errors(exchange: HttpExchange) -> Iterator[str]:
+    """Yield the errors in ``managedFields`` after a merge patch.
+
+    A manager takes over the top-level fields that its merge patch changes, and no others.
+    """
+    part = exchange.sent.subresource or "spec"
     if (
-        it.sent.type != "merge"
+        exchange.sent.type != "merge"
         or part not in ("spec", "status")
-        or not value_at_path(it.old, "metadata.managedFields")
+        or not value_at_path(exchange.old, "metadata.managedFields")
     ):
         return
-    manager = (it.query.get("fieldManager", "kubectl"), "Update", it.sent.subresource)
-    own, foreign = owned_paths(it.response, manager)
-    for key, value in value_at_path(it.body, part, {}).items():
+    manager = (exchange.query.get("fieldManager", "kubectl"), "Update", exchange.sent.subresource)
+    own, foreign = owned_paths(exchange.response, manager)
+    for key, value in value_at_path(exchange.body, part, {}).items():
         path = (f"f:{part}", f"f:{key}")
         is_changed = (
-            value == value_at_owned_path(it.response, path) != value_at_owned_path(it.old, path)
+            value
+            == value_at_owned_path(exchange.response, path)
+            != value_at_owned_path(exchange.old, path)
         )
         if value and is_changed and isinstance(value, str | int) and path not in own - foreign:
             yield f"the manager is not the only owner of {part}.{key}, which it changed"
     ignored = "f:spec" if part == "status" else "f:status"
-    if openapi_type_of(it.old) and any(each[0] == ignored for each in own):
+    if openapi_type_of(exchange.old) and any(each[0] == ignored for each in own):
         yield f"the manager owns fields of {ignored[2:]}, which it cannot write"
 
 
-def _metadata_errors(it: HttpExchange) -> Iterator[str]:
-    metadata = it.response["metadata"]
-    for key in ("uid", "deletionTimestamp") if it.is_create else ():
-        if key in metadata and metadata[key] == it.body["metadata"].get(key):
+def _metadata_errors(exchange: HttpExchange) -> Iterator[str]:
+    """Yield the errors in the response's UID, generation and field ownership."""
+    metadata = exchange.response["metadata"]
+    for key in ("uid", "deletionTimestamp") if exchange.is_create else ():
+        if key in metadata and metadata[key] == exchange.body["metadata"].get(key):
             yield f"metadata.{key} is the client's value"
     if (
-        it.is_create
-        and it.response["apiVersion"] in ("apps/v1", "batch/v1", "policy/v1")
-        and "spec" in it.response
+        exchange.is_create
+        and exchange.response["apiVersion"] in ("apps/v1", "batch/v1", "policy/v1")
+        and "spec" in exchange.response
     ):
         yield from describe_field_differences(
             1, metadata.get("generation"), FieldSchema(""), ".metadata.generation"
         )
     if (
-        it.old
-        and not it.is_create
-        and (was := value_at_path(it.old, "metadata.generation"))
-        and "spec" in it.old
+        exchange.old
+        and not exchange.is_create
+        and (old_generation := value_at_path(exchange.old, "metadata.generation"))
+        and "spec" in exchange.old
     ):
-        parts = ["spec", "metadata.annotations"][
-            : 1 + (it.old["kind"] == "Deployment" and not it.sent.subresource)
+        # The generation counts changes to the spec, and to a Deployment's annotations.
+        paths = ["spec", "metadata.annotations"][
+            : 1 + (exchange.old["kind"] == "Deployment" and not exchange.sent.subresource)
         ]
-        if openapi_type_of(it.old):
-            is_new = any(
-                value_at_path(it.old, each) != value_at_path(it.response, each) for each in parts
+        if openapi_type_of(exchange.old):
+            is_changed = any(
+                value_at_path(exchange.old, each) != value_at_path(exchange.response, each)
+                for each in paths
             )
             yield from describe_field_differences(
-                was + is_new, metadata.get("generation"), FieldSchema(""), ".metadata.generation"
+                old_generation + is_changed,
+                metadata.get("generation"),
+                FieldSchema(""),
+                ".metadata.generation",
             )
-    if value_at_path(it.body, "metadata.managedFields") == [{}] and metadata.get("managedFields"):
+    if value_at_path(exchange.body, "metadata.managedFields") == [{}] and metadata.get(
+        "managedFields"
+    ):
         yield "managedFields is not reset"
-    if it.sent.type != "apply":
-        yield from _update_ownership_errors(it)
+    if exchange.sent.type != "apply":
+        yield from _update_ownership_errors(exchange)
         return
-    last = value_at_path(metadata, "annotations", {}).get(LAST_APPLIED_ANNOTATION)
-    if last and it.manager[0] == "kubectl" and parse_json(last) != it.body:
+    last_applied = value_at_path(metadata, "annotations", {}).get(LAST_APPLIED_ANNOTATION)
+    if (
+        last_applied
+        and exchange.manager[0] == "kubectl"
+        and parse_json(last_applied) != exchange.body
+    ):
         yield "the last applied configuration is out of date"
-    own = owned_paths(it.response, it.manager)[0]
+    own = owned_paths(exchange.response, exchange.manager)[0]
     for path in sorted(own):
-        is_reset = (path[0] == "f:status") != bool(it.sent.subresource)
-        if is_reset or value_at_owned_path(it.body, path) is None:
+        is_reset = (path[0] == "f:status") != bool(exchange.sent.subresource)
+        if is_reset or value_at_owned_path(exchange.body, path) is None:
             yield f"the manager owns {'.'.join(e[2:] for e in path)}, which it did not apply"
-    for key in value_at_path(it.body, "metadata.labels", ()):
+    for key in value_at_path(exchange.body, "metadata.labels", ()):
         if ("f:metadata", "f:labels", f"f:{key}") not in own:
             yield f"the manager does not own the label {key}"
 
@@ -251,45 +283,64 @@ def dry_run_rejected_and_noop_requests_store_nothing(
 
     A quota stays charged for an object whose name turns out to be taken.
     """
-    it = http_exchange_of(observed[0], before)
-    kept = (*_ALLOCATION_KINDS, *["ResourceQuota"] * (it.is_create and it.seen.code == 409))
+    exchange = http_exchange_of(observed[0], before)
+    exempt_kinds = (
+        *_ALLOCATION_KINDS,
+        *["ResourceQuota"] * (exchange.is_create and exchange.seen.code == 409),
+    )
     changed = [
         each.key
         for each in after.store.events_after(before.store.revision)
-        if it.is_accepted or each.current.value.kind not in kept
+        if exchange.is_accepted or each.current.value.kind not in exempt_kinds
     ]
     if not changed:
         return
-    if it.is_dry_run or not it.is_accepted:
-        yield f"{it.seen.sentence()}, which must have no effect, but it wrote {changed[0]}"
-    elif it.sent.method == "DELETE" and it.sent.name and it.old and it.seen.new:
-        first, last = (e["metadata"] | {"resourceVersion": ""} for e in (it.old, thaw(it.seen.new)))
-        if first == last:
-            yield f"{it.seen.sentence()} and changed no metadata, but it wrote {changed[0]}"
+    if exchange.is_dry_run or not exchange.is_accepted:
+        yield f"{exchange.seen.sentence()}, which must have no effect, but it wrote {changed[0]}"
     elif (
-        it.sends_object
-        and it.old
-        and it.seen.new
-        and not any(_content_differences(it.old, thaw(it.seen.new)))
+        exchange.sent.method == "DELETE"
+        and exchange.sent.name
+        and exchange.old
+        and exchange.seen.new
     ):
-        was, now = (_comparable_managed_fields(each) for each in (it.old, thaw(it.seen.new)))
-        job = before.object("Job", f"{it.namespace}/{it.sent.name}")
+        old_metadata, new_metadata = (
+            e["metadata"] | {"resourceVersion": ""} for e in (exchange.old, thaw(exchange.seen.new))
+        )
+        if old_metadata == new_metadata:
+            yield f"{exchange.seen.sentence()} and changed no metadata, but it wrote {changed[0]}"
+    elif (
+        exchange.sends_object
+        and exchange.old
+        and exchange.seen.new
+        and not any(_content_differences(exchange.old, thaw(exchange.seen.new)))
+    ):
+        old_managers, new_managers = (
+            _comparable_managed_fields(each) for each in (exchange.old, thaw(exchange.seen.new))
+        )
+        job = before.object("Job", f"{exchange.namespace}/{exchange.sent.name}")
         stores_labels = job and not job.metadata.labels  # which it had only by defaulting on read
-        if (was == now or not it.sent.body) and not (stores_labels and it.old["kind"] == "Job"):
-            yield f"{it.seen.sentence()} and changed no field, but it wrote {changed[0]}"
+        if (old_managers == new_managers or not exchange.sent.body) and not (
+            stores_labels and exchange.old["kind"] == "Job"
+        ):
+            yield f"{exchange.seen.sentence()} and changed no field, but it wrote {changed[0]}"
 
 
-def _existence_errors(it: HttpExchange) -> Iterator[str]:
-    """A written object exists, unless it is terminating with no finalizer or grace period left."""
-    obj = it.seen.new or (it.requested if it.is_predictable else it.response)
-    is_finalized = value_at_path(it.old, "metadata.deletionTimestamp") and not (
-        value_at_path(it.old, "metadata.deletionGracePeriodSeconds")
-        or value_at_path(obj, "metadata.finalizers")
-        or value_at_path(it.old, "spec.finalizers")
+def _existence_errors(exchange: HttpExchange) -> Iterator[str]:
+    """Yield an error if the written object is wrongly present or absent.
+
+    It must exist, unless it is terminating with no finalizer or grace period left.
+    """
+    obj = exchange.seen.new or (
+        exchange.requested if exchange.is_predictable else exchange.response
     )
-    if it.seen.new is None and not is_finalized:
+    is_finalized = value_at_path(exchange.old, "metadata.deletionTimestamp") and not (
+        value_at_path(exchange.old, "metadata.deletionGracePeriodSeconds")
+        or value_at_path(obj, "metadata.finalizers")
+        or value_at_path(exchange.old, "spec.finalizers")
+    )
+    if exchange.seen.new is None and not is_finalized:
         yield "the object is not stored"
-    elif it.seen.new is not None and is_finalized:
+    elif exchange.seen.new is not None and is_finalized:
         yield "the object remains after its last finalizer is removed"
 
 
@@ -303,17 +354,17 @@ def http_response_matches_stored_object(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ObservedExchanges
 ) -> Iterator[str]:
     """A response is what a GET then returns, or has the resourceVersion of the deletion."""
-    it = http_exchange_of(observed[0], before)
-    seen, kind = it.seen, value_at_path(it.seen.new or it.old, "kind")
-    if it.is_dry_run or not it.sent.name:
+    exchange = http_exchange_of(observed[0], before)
+    seen, kind = exchange.seen, value_at_path(exchange.seen.new or exchange.old, "kind")
+    if exchange.is_dry_run or not exchange.sent.name:
         return
-    if it.is_accepted and it.sends_object and it.sent.subresource != "scale":
-        yield from (f"{seen.sentence()}, but {each}" for each in _existence_errors(it))
-    if it.response["kind"] != kind:
+    if exchange.is_accepted and exchange.sends_object and exchange.sent.subresource != "scale":
+        yield from (f"{seen.sentence()}, but {each}" for each in _existence_errors(exchange))
+    if exchange.response["kind"] != kind:
         return
     if kind == "CustomResourceDefinition":  # its controllers write within the request
         return
-    if seen.new is None and it.sent.method == "DELETE":
+    if seen.new is None and exchange.sent.method == "DELETE":
         events = after.store.events_after(before.store.revision)
         deleted = [
             str(e.revision) for e in events if e.kind == "delete" and e.current.value.kind == kind
@@ -322,7 +373,7 @@ def http_response_matches_stored_object(
             yield f"{seen.sentence()} with resourceVersion {version}; etcd deleted it at {deleted}"
     elif seen.new not in (None, seen.body):
         for each in describe_field_differences(
-            thaw(seen.new), it.response, FieldSchema(openapi_type_of(it.response))
+            thaw(seen.new), exchange.response, FieldSchema(openapi_type_of(exchange.response))
         ):
             yield f"{seen.sentence()}, but in the response {each}"
 
@@ -344,9 +395,12 @@ def service_allocations_match_services(
         ip for each in services for ip in value_at_path(each, "spec.clusterIPs", ()) if ip != "None"
     ]
     used = Counter([*addresses, *(str(port) for each in services for port in node_ports(each))])
-    first = {IP_RANGE_NAMES[family]: ip_network(cidr)[0] for family, cidr in SERVICE_CIDRS.items()}
+    range_starts = {
+        IP_RANGE_NAMES[family]: ip_network(cidr)[0] for family, cidr in SERVICE_CIDRS.items()
+    }
+    # An allocation is an offset from the start of its IP range, or from 0 for node ports.
     allocated = Counter(
-        str(first.get(each.metadata.name, 0) + offset)
+        str(range_starts.get(each.metadata.name, 0) + offset)
         for each in after.stored_objects("RangeAllocation")
         for offset in each.given
     )
@@ -361,19 +415,32 @@ def warnings_name_questionable_fields(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ObservedExchanges
 ) -> Iterator[str]:
     """A write warns about unknown fields, and about exactly the questionable ones of a pod spec."""
-    it = http_exchange_of(observed[0], before)
-    if not it.is_accepted or not it.is_predictable or not it.sends_object or it.sent.subresource:
+    exchange = http_exchange_of(observed[0], before)
+    if (
+        not exchange.is_accepted
+        or not exchange.is_predictable
+        or not exchange.sends_object
+        or exchange.sent.subresource
+    ):
         return
-    warnings, obj = it.seen.warnings, it.response
-    if (type := field_schema_of(openapi_type_of(obj), "spec").type) and isinstance(it.body, dict):
-        for key in sorted(value_at_path(it.body, "spec", {}).keys() - struct_fields(type).keys()):
-            if (f"spec.{key}" in warnings) == (it.query.get("fieldValidation") == "Ignore"):
-                yield f"{it.seen.sentence()} with the warnings [{warnings}]; spec.{key} is unknown"
-    is_new = value_at_path(it.old, "metadata.generation") != value_at_path(
+    warnings, obj = exchange.seen.warnings, exchange.response
+    if (spec_type := field_schema_of(openapi_type_of(obj), "spec").type) and isinstance(
+        exchange.body, dict
+    ):
+        for key in sorted(
+            value_at_path(exchange.body, "spec", {}).keys() - struct_fields(spec_type).keys()
+        ):
+            if (f"spec.{key}" in warnings) == (exchange.query.get("fieldValidation") == "Ignore"):
+                yield (
+                    f"{exchange.seen.sentence()} with the "
+                    f"warnings [{warnings}]; spec.{key} is unknown"
+                )
+    is_spec_changed = value_at_path(exchange.old, "metadata.generation") != value_at_path(
         obj, "metadata.generation"
     )
-    if type and is_new and (obj["kind"] != "Pod" or not it.old):
-        found = set(re.findall(r'299 - "(spec\.[^ ]+): ', warnings))
-        for path in sorted(found ^ set(fields_with_warnings(obj))):
-            which = "an unexpected" if path in found else "no"
-            yield f"{it.seen.sentence()} with {which} warning about {path}"
+    if spec_type and is_spec_changed and (obj["kind"] != "Pod" or not exchange.old):
+        # 299 is the code in the API server's Warning headers.
+        warned = set(re.findall(r'299 - "(spec\.[^ ]+): ', warnings))
+        for path in sorted(warned ^ set(fields_with_warnings(obj))):
+            which = "an unexpected" if path in warned else "no"
+            yield f"{exchange.seen.sentence()} with {which} warning about {path}"

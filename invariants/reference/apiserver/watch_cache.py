@@ -45,33 +45,34 @@ def watch_cache_matches_etcd_history(
     version.
     """
     for name, server in after.servers.items():
-        cache, was = server.cache, before.servers[name].cache
-        if cache is None or cache is was:
+        cache, old = server.cache, before.servers[name].cache
+        if cache is None or cache is old:
             continue
         if (
-            was is None
-            or was.since != cache.since
-            or was.revision < after.store.compact_revision - 1
+            # Compare the whole cache if it was refilled, or the events in between are compacted.
+            old is None
+            or old.since != cache.since
+            or old.revision < after.store.compact_revision - 1
         ):
-            differs = _find_snapshot_mismatches(after.store, cache)
+            mismatches = _find_snapshot_mismatches(after.store, cache)
         else:
-            differs = _find_increment_mismatches(after.store, was, cache)
-            yield from _find_wrong_cached_objects(name, after.store, was, cache)
-        for key, version in differs:
-            how = f"at resourceVersion {version}" if version else "absent, as in etcd"
+            mismatches = _find_increment_mismatches(after.store, old, cache)
+            yield from _find_wrong_cached_objects(name, after.store, old, cache)
+        for key, version in mismatches:
+            expected = f"at resourceVersion {version}" if version else "absent, as in etcd"
             yield (
                 f"the watch cache of {name} is at resourceVersion {cache.revision}, but its entry "
-                f"for {key} is wrong; expected it to be {how}"
+                f"for {key} is wrong; expected it to be {expected}"
             )
 
 
 def _find_wrong_cached_objects(
-    name: str, store: Store, was: WatchCache, now: WatchCache
+    name: str, store: Store, old_cache: WatchCache, new_cache: WatchCache
 ) -> Iterator[str]:
     """Yield evidence for each newly cached object that differs from etcd's at the same version."""
-    for event in store.events_after(was.revision, now.revision):
+    for event in store.events_after(old_cache.revision, new_cache.revision):
         obj = event.current.value
-        cached = now.objects.get(obj.kind, NO_CACHED_OBJECTS).get(key_of(obj))
+        cached = new_cache.objects.get(obj.kind, NO_CACHED_OBJECTS).get(key_of(obj))
         if cached is None or cached.obj is obj or cached.resource_version != event.revision:
             continue
         if differences := describe_differences(cached.obj, obj):
@@ -97,22 +98,22 @@ def _find_snapshot_mismatches(store: Store, cache: WatchCache) -> Iterator[tuple
 
 
 def _find_increment_mismatches(
-    store: Store, was: WatchCache, now: WatchCache
+    store: Store, old_cache: WatchCache, new_cache: WatchCache
 ) -> Iterator[tuple[str, int]]:
     """Yield (key, expected version) where a cache's changes differ from etcd's events."""
-    happened: dict[tuple[str, str], int] = {}
-    for event in store.events_after(was.revision, now.revision):
+    expected: dict[tuple[str, str], int] = {}
+    for event in store.events_after(old_cache.revision, new_cache.revision):
         obj = event.current.value
-        happened[obj.kind, key_of(obj)] = 0 if event.kind == "delete" else event.revision
-    for (kind, name), version in happened.items():
-        cached = now.objects.get(kind, NO_CACHED_OBJECTS).get(name)
+        expected[obj.kind, key_of(obj)] = 0 if event.kind == "delete" else event.revision
+    for (kind, name), version in expected.items():
+        cached = new_cache.objects.get(kind, NO_CACHED_OBJECTS).get(name)
         if version != (0 if cached is None else cached.resource_version):
             yield store_key(kind, name), version
-    for kind, objects in now.objects.items():
-        earlier = was.objects.get(kind, NO_CACHED_OBJECTS)
+    for kind, objects in new_cache.objects.items():
+        earlier = old_cache.objects.get(kind, NO_CACHED_OBJECTS)
         if objects is not earlier:
             for name, old, _ in objects.changes_from(earlier):
-                if (kind, name) not in happened:
+                if (kind, name) not in expected:
                     yield store_key(kind, name), 0 if old is None else old.resource_version
 
 
@@ -151,17 +152,17 @@ def _stale_pods(plane: ControlPlane) -> Iterator[StalePod]:
     """Yield the deleted pods that stalled API servers show without a deletionTimestamp."""
     if not plane.stalled:
         return
-    pods = _cached_pods(max(plane.servers.values(), key=_cache_revision))
+    current_pods = _cached_pods(max(plane.servers.values(), key=_cache_revision))
     for name in plane.stalled:
         server = plane.servers[name]
-        shown = _cached_pods(server)
-        if shown is pods or server.cache is None:
+        stale_pods = _cached_pods(server)
+        if stale_pods is current_pods or server.cache is None:
             continue
-        for _, now, was in shown.changes_from(pods):
-            if was is None or is_deleting(was.obj):
+        for _, current, stale in stale_pods.changes_from(current_pods):
+            if stale is None or is_deleting(stale.obj):
                 continue
-            if now is None or now.obj.metadata.uid != was.obj.metadata.uid:
-                yield StalePod(server.name, was.obj, None if now is None else now.obj)
+            if current is None or current.obj.metadata.uid != stale.obj.metadata.uid:
+                yield StalePod(server.name, stale.obj, None if current is None else current.obj)
 
 
 def _cache_revision(server: ApiServer) -> int:
@@ -185,12 +186,16 @@ def stale_apiserver_shows_deleted_pod(plane: ControlPlane) -> bool:
 def _replaced_pods(plane: ControlPlane) -> Iterator[tuple[str, str]]:
     """Yield (API server, node) where the server shows a stopped pod that was replaced elsewhere."""
     for each in _stale_pods(plane):
-        node, now = each.was.spec.node_name, each.now
-        new_node = "" if now is None else now.spec.node_name
+        node, replacement = each.was.spec.node_name, each.now
+        new_node = "" if replacement is None else replacement.spec.node_name
         if new_node == node or not {new_node, node} <= plane.machines.keys():
             continue
         has_stopped = each.was.metadata.uid not in plane.machines[node].pods
-        if has_stopped and now is not None and now.metadata.uid in plane.machines[new_node].pods:
+        if (
+            has_stopped
+            and replacement is not None
+            and replacement.metadata.uid in plane.machines[new_node].pods
+        ):
             yield each.server, node
 
 

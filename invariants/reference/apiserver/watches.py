@@ -29,21 +29,24 @@ def watch_delivers_each_change_once_in_order(
     if not isinstance(action, Receive):
         return
     process, stream = split_informer_name(action.informer)
-    was = before.informers[stream][process].position
-    now = after.informers[stream][process].position
-    if now <= was:
+    previous = before.informers[stream][process].position
+    current = after.informers[stream][process].position
+    if current <= previous:
         yield (
-            f"the {stream} watch of {process} delivered resourceVersion {now} after {was}; "
+            f"the {stream} watch of {process} delivered "
+            f"resourceVersion {current} after {previous}; "
             "resourceVersions must increase"
         )
-    if was < before.store.compact_revision or now == was + 1:
+    if previous < before.store.compact_revision or current == previous + 1:
         return
+    # A stream is a kind, or KIND@NODE if it is restricted to one node.
     kind, _, node = stream.partition("@")
-    for event in before.store.events_after(was, now - 1):
+    for event in before.store.events_after(previous, current - 1):
         obj = event.current.value
         if obj.kind == kind and node in ("", obj.spec.node_name if kind == "Pod" else key_of(obj)):
             verb = "deletion" if event.kind == "delete" else "change"
             yield (
-                f"the watch of {process} went from resourceVersion {was} to {now} and skipped the "
+                f"the watch of {process} went from resourceVersion "
+                f"{previous} to {current} and skipped the "
                 f"{verb} of {obj.kind} {key_of(obj)} at resourceVersion {event.revision}"
             )

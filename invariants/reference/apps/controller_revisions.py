@@ -1,7 +1,11 @@
-"""ControllerRevisions of StatefulSets and DaemonSets: creation, numbering, adoption and cleanup.
+"""ControllerRevisions of StatefulSets and DaemonSets: creation, numbering and cleanup.
+
+Adoption is checked here too. A sync is compared with its own caches. In each invariant, ``seen`` is
+a request (``Asked``) or the end of a sync (``ReconcileRan``), ``syncs`` holds each process's
+current sync, and ``nothing`` is the invariant's own state, which is unused.
 
 Sources: Kubernetes documentation (ControllerRevision; Perform a Rollback on a DaemonSet), and the
-API reference for ``revisionHistoryLimit``. A sync is compared with its own caches.
+API reference for ``revisionHistoryLimit``.
 """
 
 from __future__ import annotations
@@ -17,7 +21,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     SetSyncs,
     current_revision,
     find_update_revision,
-    finished_sync,
+    finished_set_sync,
     may_own,
     object_created_by,
     pods_of,
@@ -78,11 +82,11 @@ def controllerrevision_created_once_per_template(
         cached := sync.view.get(REVISION_KIND, key_of(revision))
     ) and cached.revision == revision.revision:
         return
-    number = 1 + max((each.revision for each in revisions_of(sync)), default=0)
+    next_number = 1 + max((each.revision for each in revisions_of(sync)), default=0)
     if revision.data != revision_data(owner.spec.template):
         yield f"{seen.sentence()}, but it does not hold the template of {owner.kind} {seen.key}"
-    if revision.revision != number:
-        yield f"{seen.sentence()} with revision={revision.revision}; expected {number}"
+    if revision.revision != next_number:
+        yield f"{seen.sentence()} with revision={revision.revision}; expected {next_number}"
 
 
 def _collision_count(sync: SetSync) -> int:
@@ -137,7 +141,7 @@ def controllerrevisions_pruned_to_history_limit(
                 f"{sync.owner.spec.revision_history_limit}, or not the oldest"
             )
         return
-    sync = finished_sync(seen, syncs)
+    sync = finished_set_sync(seen, syncs)
     if sync is None:
         return
     update = find_update_revision(sync)
@@ -163,12 +167,12 @@ def _ownership_changes(sync: SetSync) -> Iterator[tuple[str, str, bool]]:
             for obj in sync.view.managed_by(kind, uid):
                 if uid == ORPHAN_INDEX_KEY and obj.metadata.namespace != owner.metadata.namespace:
                     continue
-                fits = selector_matches(owner.spec.selector, obj.metadata.labels) and may_own(
-                    owner, obj
-                )
-                if uid != ORPHAN_INDEX_KEY and not fits:
+                is_selected = selector_matches(
+                    owner.spec.selector, obj.metadata.labels
+                ) and may_own(owner, obj)
+                if uid != ORPHAN_INDEX_KEY and not is_selected:
                     yield kind, key_of(obj), False
-                elif uid == ORPHAN_INDEX_KEY and fits and not is_deleting(obj):
+                elif uid == ORPHAN_INDEX_KEY and is_selected and not is_deleting(obj):
                     yield kind, key_of(obj), True
 
 
@@ -188,7 +192,7 @@ def statefulset_and_daemonset_adopt_by_selector(
     fit. A workload that is being deleted does neither.
     """
     if isinstance(seen, ReconcileRan):
-        sync = finished_sync(seen, syncs)
+        sync = finished_set_sync(seen, syncs)
         for kind, key, is_adoption in _ownership_changes(sync) if sync else ():
             if sync and key not in sync.keys(Update, kind):
                 verb = "adopt" if is_adoption else "release"
@@ -201,10 +205,10 @@ def statefulset_and_daemonset_adopt_by_selector(
         or request.obj.kind not in (Pod.kind, REVISION_KIND)
     ):
         return
-    kind, key, new = request.obj.kind, key_of(request.obj), controller_of(request.obj)
+    kind, key, new_controller = request.obj.kind, key_of(request.obj), controller_of(request.obj)
     cached = sync.view.get(kind, key)
-    if cached is None or controller_of(cached) == new:
+    if cached is None or controller_of(cached) == new_controller:
         return
-    if (kind, key, new is not None) not in _ownership_changes(sync):
-        verb = "release" if new is None else "adopt"
+    if (kind, key, new_controller is not None) not in _ownership_changes(sync):
+        verb = "release" if new_controller is None else "adopt"
         yield f"{seen.sentence()} to {verb} it, which {sync.owner.kind} {seen.key} must not do"

@@ -27,7 +27,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     REVISION_KIND,
     SetSync,
     SetSyncs,
-    finished_sync,
+    finished_set_sync,
     has_update_hash,
     object_created_by,
     pod_deleted_by,
@@ -74,9 +74,11 @@ class _NodeSnapshot:
 
 def _node_snapshot_of(sync: SetSync) -> _NodeSnapshot:
     ranges = _pod_ranges_by_node(sync.owner, sync.view)
-    eligible = [name for name, (fewest, _) in ranges.items() if fewest]
+    eligible = [name for name, (min_pods, _) in ranges.items() if min_pods]
     pods = pods_by_node(pods_of(sync).values())
-    live = {name: [pod for pod in here if not is_deleting(pod)] for name, here in pods.items()}
+    live = {
+        name: [pod for pod in node_pods if not is_deleting(pod)] for name, node_pods in pods.items()
+    }
     return _NodeSnapshot(
         ranges, eligible, pods, live, *rolling_update_limits(sync.owner, len(eligible))
     )
@@ -115,29 +117,38 @@ def _surplus_pod_reason(sync: SetSync, nodes: _NodeSnapshot, pod: Pod) -> str:
 def _sole_outdated_pods(sync: SetSync, nodes: _NodeSnapshot) -> list[Pod]:
     """Return the outdated pods that are the only live pod of their node."""
     return [
-        here[0]
-        for here in nodes.live.values()
-        if len(here) == 1 and not has_update_hash(sync, here[0])
+        node_pods[0]
+        for node_pods in nodes.live.values()
+        if len(node_pods) == 1 and not has_update_hash(sync, node_pods[0])
     ]
 
 
 def _deletion_budget(sync: SetSync, nodes: _NodeSnapshot) -> int:
-    """Return maxUnavailable minus the nodes without exactly one pod, which is available."""
-    every = (nodes.live.get(name, []) for name in {*nodes.eligible, *nodes.pods})
-    return nodes.max_unavailable - sum(len(e) != 1 or not sync.is_available(e[0]) for e in every)
+    """Return how many available pods a rolling update without maxSurge may still delete.
+
+    That is maxUnavailable, minus one for each node, unless it has exactly one live pod and that pod
+    is available.
+    """
+    pods_per_node = (nodes.live.get(name, []) for name in {*nodes.eligible, *nodes.pods})
+    return nodes.max_unavailable - sum(
+        len(e) != 1 or not sync.is_available(e[0]) for e in pods_per_node
+    )
 
 
 def _spare_available_pods(sync: SetSync, nodes: _NodeSnapshot) -> int:
-    """Return how many more nodes are served than are eligible. A surging node's old pod decides."""
+    """Return the number of nodes with an available pod, minus that of eligible nodes.
+
+    On a node that still has an old pod, only old pods count.
+    """
     served = 0
-    for here in nodes.live.values():
-        old = [pod for pod in here if not has_update_hash(sync, pod)]
-        served += any(map(sync.is_available, old or here))
+    for node_pods in nodes.live.values():
+        old = [pod for pod in node_pods if not has_update_hash(sync, pod)]
+        served += any(map(sync.is_available, old or node_pods))
     return served - len(nodes.eligible)
 
 
 def _replaceable_pods(sync: SetSync, nodes: _NodeSnapshot) -> tuple[list[Pod], int]:
-    """Return the old pods that a rolling update may delete, and how many available ones of them.
+    """Return the old pods that a rolling update may delete, and a limit on available ones.
 
     With maxSurge, these are only pods on nodes that will get no replacement.
     """
@@ -199,8 +210,8 @@ def _needs_daemon_pod(sync: SetSync, nodes: _NodeSnapshot, node: str) -> bool:
 def _without_placement_fields(spec: PodSpec) -> PodSpec:
     """Return the spec without its tolerations and required node affinity."""
     affinity = spec.affinity or Affinity()
-    nodes = evolve(affinity.node_affinity or NodeAffinity(), required=None)
-    return evolve(spec, tolerations=(), affinity=evolve(affinity, node_affinity=nodes))
+    node_affinity = evolve(affinity.node_affinity or NodeAffinity(), required=None)
+    return evolve(spec, tolerations=(), affinity=evolve(affinity, node_affinity=node_affinity))
 
 
 def _find_template_differences(sync: SetSync, pod: Pod) -> Iterator[str]:
@@ -249,10 +260,10 @@ def daemonset_creates_pod_only_where_needed(
 
 
 def _has_pending_expectations(memory: Any, sync: SetSync) -> bool:
-    expected = memory.get(sync.owner.metadata.uid)
-    if expected is None or (expected.creations <= 0 and not expected.deletions):
+    expectations = memory.get(sync.owner.metadata.uid)
+    if expectations is None or (expectations.creations <= 0 and not expectations.deletions):
         return False
-    return bool(sync.view.now - expected.since <= EXPECTATIONS_TIMEOUT)
+    return bool(sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT)
 
 
 @history(
@@ -286,13 +297,13 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
         return
     missing = [node for node in nodes.eligible if _needs_daemon_pod(sync, nodes, node)]
     yield from (f"create a pod for node {node}" for node in missing if node not in created)
-    is_busy = bool(missing)
-    for pod in (pod for here in nodes.live.values() for pod in here):
+    has_other_work = bool(missing)
+    for pod in (pod for node_pods in nodes.live.values() for pod in node_pods):
         reason = _surplus_pod_reason(sync, nodes, pod)
-        is_busy |= bool(reason)
+        has_other_work |= bool(reason)
         if reason and key_of(pod) not in deleted and not _may_back_off(nodes, pod):
             yield f"delete pod {key_of(pod)}, which {reason}"
-    if is_busy:
+    if has_other_work:
         return  # the update waits until the cache shows these changes
     old, budget = _replaceable_pods(sync, nodes)
     yield from _find_omitted_updates(
@@ -302,7 +313,7 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
         old = [
             pod for pod in _sole_outdated_pods(sync, nodes) if target_node(pod) in nodes.eligible
         ]
-        budget = nodes.max_surge - sum(len(here) > 1 for here in nodes.live.values())
+        budget = nodes.max_surge - sum(len(node_pods) > 1 for node_pods in nodes.live.values())
         done = [target_node(pod) in created for pod in old]
         yield from _find_omitted_updates(sync, old, budget, done, "create a replacement for")
 
@@ -327,6 +338,10 @@ def _has_written_only_revisions(sync: SetSync) -> bool:
 
 
 def _may_back_off(nodes: _NodeSnapshot, pod: Pod) -> bool:
+    """Return whether the pod has failed on a node where a daemon pod may keep running.
+
+    The controller delays the deletion of such a pod.
+    """
     return pod.status.phase == "Failed" and bool(nodes.ranges.get(target_node(pod), (0, 0))[1])
 
 
@@ -350,10 +365,10 @@ def deleted_failed_daemons(
     owner = seen.view.get(DaemonSet, str(seen.key))
     if pod is None or owner is None or pod.status.phase != "Failed":
         return failures
-    place = owner.metadata.uid, target_node(pod)
-    last, count = failures.get(place, (0, 0))
-    is_reset = seen.view.now - last > BACKOFF_RESET_SECONDS
-    return failures.set(place, (seen.view.now, 1 if is_reset else count + 1))
+    backoff_key = owner.metadata.uid, target_node(pod)
+    last_deleted_at, count = failures.get(backoff_key, (0, 0))
+    is_reset = seen.view.now - last_deleted_at > BACKOFF_RESET_SECONDS
+    return failures.set(backoff_key, (seen.view.now, 1 if is_reset else count + 1))
 
 
 @ghost(
@@ -396,11 +411,12 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
     The nth failed pod on a node waits for at most 2^(n-2) seconds, and the sync is requeued for it.
     If a new pod reaches the cache while a revision is being written, the next sync does the work.
     """
-    sync = finished_sync(seen, syncs)
+    sync = finished_set_sync(seen, syncs)
     if sync is None:
         return
     if _has_pending_expectations(sync.memory, sync):
         return
+    # overtaken holds the DaemonSets of which a new pod reached the cache during this sync.
     if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):
         return
     for action in _find_omitted_work(sync):
@@ -411,11 +427,14 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
     ):
         if pod.status.phase != "Failed" or is_deleting(pod) or key in deleted:
             continue
-        place = sync.owner.metadata.uid, target_node(pod)
-        last, count = (failures or FailedPodDeletions()).get(place, (0, 0))
+        backoff_key = sync.owner.metadata.uid, target_node(pod)
+        last_deleted_at, count = (failures or FailedPodDeletions()).get(backoff_key, (0, 0))
+        # The backoff doubles from 1 s up to 15 minutes.
         backoff = min(2 ** (count - 1), 900) if count else 0
         is_waiting = (
-            count and sync.view.now < last + backoff and 0 < (seen.requeue_after or 0) <= backoff
+            count
+            and sync.view.now < last_deleted_at + backoff
+            and 0 < (seen.requeue_after or 0) <= backoff
         )
         if not is_waiting and _may_back_off(_node_snapshot_of(sync), pod):
             yield (
@@ -437,26 +456,26 @@ def daemonset_enqueued_on_node_eligibility_change(
 
     It is also enqueued when a node that it reports as misscheduled becomes eligible again.
     """
-    for seen in observed:
-        name = seen.process
-        for event in seen.events if seen.stream == Node.kind else ():
+    for delivery in observed:
+        process = delivery.process
+        for event in delivery.events if delivery.stream == Node.kind else ():
             node, old = event.obj, event.old
             if event.type == "DELETED" or (
                 old and (old.spec, old.metadata) == (node.spec, node.metadata)
             ):
                 continue
-            pods = list(after.informers[Pod.kind][name].objects.on_node(event.key))
-            names = {each.name for each in map(controller_of, pods) if each}
-            for key, cached in after.informers[DaemonSet.kind][name].objects.items():
+            pods = list(after.informers[Pod.kind][process].objects.on_node(event.key))
+            owner_names = {each.name for each in map(controller_of, pods) if each}
+            for key, cached in after.informers[DaemonSet.kind][process].objects.items():
                 owner = cached.obj
-                fewest, most = limits = daemon_pod_count_range(owner, node)
-                if key in after.processes[name].queue or (
+                min_pods, max_pods = limits = daemon_pod_count_range(owner, node)
+                if key in after.processes[process].queue or (
                     old and daemon_pod_count_range(owner, old) == limits
                 ):
                     continue
                 if any(is_controlled_by(pod, owner) for pod in pods):
-                    is_due = not most or (fewest and owner.status.number_misscheduled)
+                    is_due = not max_pods or (min_pods and owner.status.number_misscheduled)
                 else:
-                    is_due = fewest and owner.metadata.name not in names
+                    is_due = min_pods and owner.metadata.name not in owner_names
                 if is_due:
-                    yield f"{seen.sentence()}, but does not enqueue DaemonSet {key}"
+                    yield f"{delivery.sentence()}, but does not enqueue DaemonSet {key}"

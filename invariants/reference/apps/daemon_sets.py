@@ -1,4 +1,11 @@
-"""The requests of the DaemonSet controller: pod creation, rolling updates, backoff and status.
+"""The requests of the DaemonSet controller: creation, rolling updates, backoff and status.
+
+A ``history`` invariant receives its own state and one observation (``seen``), and returns its next
+state. One that needs no state calls it ``nothing``.
+
+In real Kubernetes, a restarted controller with a stale cache can create a second pod for a node
+(anomaly D1). The trigger ``daemonset_pods_may_be_uncounted`` exempts the runs in which that can
+happen.
 
 Source: Kubernetes documentation (DaemonSet).
 """
@@ -111,11 +118,11 @@ def daemonset_creates_no_duplicate_pod_on_node(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A DaemonSet never creates a second active pod of one revision for a node."""
-    for seen in observed:
-        owner = controller_of(seen.obj) if seen.verb == "created" else None
+    for event in observed:
+        owner = controller_of(event.obj) if event.verb == "created" else None
         if owner is None or owner.kind != DaemonSet.kind:
             continue
-        node, revision = target_node(seen.obj), seen.obj.metadata.labels.get(REVISION_HASH_LABEL)
+        node, revision = target_node(event.obj), event.obj.metadata.labels.get(REVISION_HASH_LABEL)
         keys = [
             key_of(pod)
             for pod in after.objects(Pod.kind)
@@ -144,10 +151,10 @@ def daemonset_pod_has_node_affinity_and_tolerations(
 
     That node has no other active pod of the same revision.
     """
-    found = created_dependent(seen)
-    if found is None or not isinstance(found[0], DaemonSet):
+    created = created_dependent(seen)
+    if created is None or not isinstance(created[0], DaemonSet):
         return
-    owner, pod = found
+    owner, pod = created
     terms = None if pod.spec.affinity is None else pod.spec.affinity.node
     targets = {field.values for term in terms or () for field in term.match_fields}
     if len(targets) != 1 or len(next(iter(targets))) != 1:
@@ -162,10 +169,12 @@ def daemonset_pod_has_node_affinity_and_tolerations(
     revision = pod.metadata.labels.get(REVISION_HASH_LABEL)
     for other in controlled_pods(seen.view, owner):
         affinity = other.spec.affinity
-        fields = [f.values for t in (affinity and affinity.node) or () for f in t.match_fields]
+        other_targets = [
+            f.values for t in (affinity and affinity.node) or () for f in t.match_fields
+        ]
         if (
             is_active_for(owner, other)
-            and fields[:1] == [*targets][:1]
+            and other_targets[:1] == [*targets][:1]
             and other.metadata.labels.get(REVISION_HASH_LABEL) == revision
         ):
             yield (
@@ -189,6 +198,7 @@ def daemonset_update_respects_max_unavailable(
 
     Unavailable old pods may be deleted at any time, and do not count towards the limit.
     """
+    # gone holds the nodes whose available pod this sync has already deleted.
     if seen.process != DAEMON_SET_CONTROLLER:
         return gone
     if isinstance(seen, ReconcileBegan):
@@ -210,17 +220,18 @@ def daemonset_update_respects_max_unavailable(
         if daemon_pod_count_range(owner, node)[0]
     }
     images = [container.image for container in owner.spec.template.spec.containers]
+    # Nodes with an available pod or an old one, which do not count towards the limit.
     settled = {
         target_node(each)
         for each in pods
         if _is_available(each, owner, view.now) or [c.image for c in each.spec.containers] != images
     }
-    waiting = (nodes - settled) | set(gone)
-    most = _max_unavailable(owner, len(nodes))
-    if target_node(pod) in nodes and len(waiting) >= most:
-        names = ", ".join(sorted(waiting))
+    unavailable = (nodes - settled) | set(gone)
+    limit = _max_unavailable(owner, len(nodes))
+    if target_node(pod) in nodes and len(unavailable) >= limit:
+        names = ", ".join(sorted(unavailable))
         yield (
-            f"{seen.sentence()}, exceeding maxUnavailable={most}; nodes that already lack an "
+            f"{seen.sentence()}, exceeding maxUnavailable={limit}; nodes that already lack an "
             f"available pod: {names or 'none'}"
         )
     return (*gone, target_node(pod)) if target_node(pod) in nodes else gone
@@ -242,6 +253,7 @@ def daemonset_update_respects_max_surge(
     """Pods are created only for eligible nodes, and beside an available pod on at most maxSurge
     nodes.
     """
+    # made counts the surge pods that this sync has already created.
     if isinstance(seen, ReconcileBegan):
         return 0
     view, pod = seen.view, seen.request.obj if isinstance(seen.request, Create) else None
@@ -265,11 +277,12 @@ def daemonset_update_respects_max_surge(
     if not any(_is_available(each, owner, view.now) for each in node_pods):
         return made
     update = owner.spec.update_strategy.rolling_update
-    most = 0 if update is None else resolve_percentage(update.max_surge, len(nodes), up=True)
+    max_surge = 0 if update is None else resolve_percentage(update.max_surge, len(nodes), up=True)
     surging = made + sum(_count_pods_on_node(pods, node) > 1 for node in nodes)
-    if surging >= most:
+    if surging >= max_surge:
         yield (
-            f"{seen.sentence()} next to an available pod, exceeding maxSurge={most}; nodes that "
+            f"{seen.sentence()} next to an available pod, "
+            f"exceeding maxSurge={max_surge}; nodes that "
             f"already have two pods: {surging}"
         )
     return made + 1
@@ -297,18 +310,18 @@ def daemonset_keeps_up_to_date_pod(nothing: None, seen: Asked) -> Iterator[str]:
     uid, node = owner.metadata.uid, view.get(Node, target_node(pod))
     if node is None or not daemon_pod_count_range(owner, node)[1]:
         return
-    versions = view.list(ControllerRevision, owner.metadata.namespace)
+    revisions = view.list(ControllerRevision, owner.metadata.namespace)
     owned = view.managed_by(ControllerRevision, uid)
-    last = max((each.revision for each in owned if not is_deleting(each)), default=0)
-    newest = {
+    highest = max((each.revision for each in owned if not is_deleting(each)), default=0)
+    newest_hashes = {
         each.metadata.labels.get(REVISION_HASH_LABEL)
-        for each in versions
-        if controller_of(each) is None or (each in owned and each.revision >= last)
+        for each in revisions
+        if controller_of(each) is None or (each in owned and each.revision >= highest)
     }
-    is_new = newest == {pod.metadata.labels.get(REVISION_HASH_LABEL)} and _revision_fields(
-        pod
-    ) == _revision_fields(owner.spec.template)
-    if is_new and _count_pods_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
+    is_up_to_date = newest_hashes == {
+        pod.metadata.labels.get(REVISION_HASH_LABEL)
+    } and _revision_fields(pod) == _revision_fields(owner.spec.template)
+    if is_up_to_date and _count_pods_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
         yield (
             f"{seen.sentence()}, although the pod is up to date and should keep running on node "
             f"{target_node(pod)}"
@@ -348,7 +361,9 @@ def daemonset_replaces_failed_pods_with_backoff(
     """
     if isinstance(seen, ReconcileBegan):
         if gone and not seen.memory:  # it has just started, and has no backoff records
-            return FrozenMap({key: at for key, at in gone.items() if seen.process not in key})
+            return FrozenMap(
+                {key: record for key, record in gone.items() if seen.process not in key}
+            )
         return gone
     request = seen.request
     if not isinstance(request, Delete) or request.kind != Pod.kind:
@@ -363,24 +378,24 @@ def daemonset_replaces_failed_pods_with_backoff(
     node = seen.view.get(Node, target_node(pod))
     if node is None or not daemon_pod_count_range(sync.owner, node)[1]:
         return gone  # it will not be replaced
-    place, now = f"{seen.process} {owner.uid} {target_node(pod)}", seen.view.now
-    last, times = gone.get(place, (0, 0))
-    if now - last > BACKOFF_RESET_SECONDS:
-        times = 0
-    least = min(2 ** (times - 1), 900) if times else 0
-    if now - last < least:
+    backoff_key, now = f"{seen.process} {owner.uid} {target_node(pod)}", seen.view.now
+    deleted_at, count = gone.get(backoff_key, (0, 0))
+    if now - deleted_at > BACKOFF_RESET_SECONDS:
+        count = 0
+    # The backoff doubles from 1 s up to 15 minutes.
+    backoff = min(2 ** (count - 1), 900) if count else 0
+    if now - deleted_at < backoff:
         yield with_subject(
             owner.uid,
-            f"{seen.sentence()} only {now - last} s after it deleted the previous failed pod on "
-            f"that node; the backoff is {least} s",
+            f"{seen.sentence()} only {now - deleted_at} s "
+            f"after it deleted the previous failed pod on "
+            f"that node; the backoff is {backoff} s",
         )
-    return gone.set(place, (now, times + 1))
+    return gone.set(backoff_key, (now, count + 1))
 
 
 def _revision_fields(source: Pod | PodTemplate) -> tuple[list[str], FrozenMap[str, str]]:
-    """Return the images and node selector: the parts of a revision that admission does not
-    change.
-    """
+    """Return the images and node selector, which admission does not change in a pod."""
     return [each.image for each in source.spec.containers], source.spec.node_selector
 
 
@@ -399,6 +414,8 @@ def _max_unavailable(owner: DaemonSet, nodes: int) -> int:
     update = owner.spec.update_strategy.rolling_update
     if update is None:
         return 1
+    # maxUnavailable and maxSurge, with percentages rounded up. If both are 0, one node may be
+    # unavailable.
     counts = [
         -(-int(amount.removesuffix("%")) * nodes // 100) if isinstance(amount, str) else amount
         for amount in (update.max_unavailable, update.max_surge)

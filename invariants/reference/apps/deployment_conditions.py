@@ -1,8 +1,9 @@
-"""The Available and Progressing conditions of a Deployment, and the counts that they rest on.
+"""The Available and Progressing conditions of a Deployment, and the counts behind them.
 
-Sources: Kubernetes documentation (Deployments: Deployment status) and ``progress.go``. Each status
-write is compared with the controller's cache. ``deployment_status.py`` checks whole syncs,
-including those that write no status.
+Each status write is compared with the controller's cache. ``deployment_status.py`` checks whole
+syncs, including those that write no status.
+
+Sources: Kubernetes documentation (Deployments: Deployment status) and ``progress.go``.
 """
 
 from __future__ import annotations
@@ -69,12 +70,12 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
         return  # these conditions are written immediately, without updating the counts
     available = sum(rs.status.available_replicas for rs in sets)
     recreates = owner.spec.strategy.type == "Recreate"
-    enough = available >= (owner.spec.replicas if recreates else rollout_bounds(owner).least)
+    is_available = available >= (owner.spec.replicas if recreates else rollout_bounds(owner).least)
     conditions = {each.type: each.status for each in owner.status.conditions}
-    if conditions.get("Available") != str(enough):
+    if conditions.get("Available") != str(is_available):
         yield (
             f"{seen.sentence()} with condition Available={conditions.get('Available', 'unset')}; "
-            f"expected Available={enough} for {format_count(available, 'available pod')}"
+            f"expected Available={is_available} for {format_count(available, 'available pod')}"
         )
     yield from find_status_mismatches(
         seen,
@@ -114,18 +115,18 @@ def deployment_progressing_condition_is_accurate(
         f"{seen.sentence()} with condition Progressing={condition.status} (reason "
         f"{condition.reason})"
     )
-    before = progressing_condition(cached.status)
+    previous = progressing_condition(cached.status)
     if updated.status.collision_count != cached.status.collision_count:
         return  # this write updates nothing else
     if condition.reason in (CREATED, CREATE_FAILED):
         sets = retained_replica_sets(seen.view, cached)
         if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):
             return
-        if before is None or before.reason != condition.reason:
+        if previous is None or previous.reason != condition.reason:
             yield f"{prefix}, but the new ReplicaSet already existed"
     if updated.spec.paused:
         if condition.reason != (
-            DEADLINE_EXCEEDED if before and before.reason == DEADLINE_EXCEEDED else PAUSED
+            DEADLINE_EXCEEDED if previous and previous.reason == DEADLINE_EXCEEDED else PAUSED
         ):
             yield f"{prefix}, which is the wrong reason for a paused Deployment"
         return
@@ -138,15 +139,15 @@ def deployment_progressing_condition_is_accurate(
                 f"{COMPLETE})"
             )
         return
-    if before is None or before.reason in (COMPLETE, PAUSED):
+    if previous is None or previous.reason in (COMPLETE, PAUSED):
         if condition.reason == DEADLINE_EXCEEDED:
             yield f"{prefix}, but the rollout has only just started or resumed"
         return
-    since = parse_time(str(before.rest.get("lastUpdateTime", ""))) or 0
-    waited, progressed = seen.view.now - since, has_progressed(cached.status, updated.status)
+    last_update = parse_time(str(previous.rest.get("lastUpdateTime", ""))) or 0
+    waited, progressed = seen.view.now - last_update, has_progressed(cached.status, updated.status)
     is_late = waited > updated.spec.progress_deadline_seconds and not progressed
     if (condition.reason == DEADLINE_EXCEEDED) is not (
-        is_late or (before.reason == DEADLINE_EXCEEDED and not progressed)
+        is_late or (previous.reason == DEADLINE_EXCEEDED and not progressed)
     ):
         yield (
             f"{prefix}, but the rollout "
@@ -162,7 +163,7 @@ def deployment_progressing_condition_is_accurate(
             f"{prefix}: the rollout made progress, but lastUpdateTime was not set to the current "
             "time"
         )
-    if not progressed and condition.reason == before.reason and condition != before:
+    if not progressed and condition.reason == previous.reason and condition != previous:
         yield (
             f"{prefix}: the rollout made no progress, but the condition was updated, which "
             "restarts the progress deadline"

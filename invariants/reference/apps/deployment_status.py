@@ -63,6 +63,7 @@ def _has_computed_status(sync: DeploymentSync) -> bool:
 
 
 def _describe_condition(found: Condition | None) -> str:
+    """Format a condition's status and reason for a message, or "unset" for None."""
     return "unset" if found is None else f"{found.status} ({found.reason})".removesuffix(" ()")
 
 
@@ -87,18 +88,25 @@ def deployment_sync_updates_status(
     status, counts = final_status(owner, sync.answers), _expected_status_counts(owner, sync.sets)
     counts["updated_replicas"] = 0 if sync.new is None else sync.new.status.replicas
     yield from find_stale_fields(prefix, status, counts)
-    least = owner.spec.replicas if sync.recreates else rollout_bounds(owner).least
-    enough, found = counts["available_replicas"] >= least, condition(status.conditions, "Available")
-    reason = "MinimumReplicasAvailable" if enough else "MinimumReplicasUnavailable"
-    is_full = sync.view.flag(FULL_STATUS_FLAG)
-    if found is None or found.status != str(enough) or (is_full and found.reason != reason):
-        yield f"{prefix}, with Available={_describe_condition(found)}; expected {enough}"
+    min_available = owner.spec.replicas if sync.recreates else rollout_bounds(owner).least
+    is_available, actual = (
+        counts["available_replicas"] >= min_available,
+        condition(status.conditions, "Available"),
+    )
+    reason = "MinimumReplicasAvailable" if is_available else "MinimumReplicasUnavailable"
+    has_full_status = sync.view.flag(FULL_STATUS_FLAG)
+    if (
+        actual is None
+        or actual.status != str(is_available)
+        or (has_full_status and actual.reason != reason)
+    ):
+        yield f"{prefix}, with Available={_describe_condition(actual)}; expected {is_available}"
     for before in owner.status.conditions:
         after = condition(status.conditions, before.type)
         if after is not None and after.status == before.status:  # noqa: SIM102
             if after.last_transition_time != before.last_transition_time:
                 yield f"{prefix}, after changing only the lastTransitionTime of {before.type}"
-    if is_full and not is_deleting(owner) and not owner.spec.paused:
+    if has_full_status and not is_deleting(owner) and not owner.spec.paused:
         sets = (sync.new, *sync.old) if sync.new else sync.old
         failures = (condition(rs.status.conditions, "ReplicaFailure") for rs in sets)
         expected = _describe_condition(next(filter(None, failures), None))
@@ -116,8 +124,8 @@ def _progress_deadline_time(owner: Deployment, progressing: Condition) -> int:
 def _expected_progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | None:
     """Return the reason that the Progressing condition should have, or None for no condition."""
     owner = sync.owner
-    before = condition(owner.status.conditions, "Progressing")
-    reason = None if before is None else before.reason
+    previous = condition(owner.status.conditions, "Progressing")
+    reason = None if previous is None else previous.reason
     if owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return reason if sync.creates else None
     if sync.creates:
@@ -134,11 +142,11 @@ def _expected_progress_reason(sync: DeploymentSync, status: DeploymentStatus) ->
         return COMPLETE
     if has_progressed(owner.status, status):
         return UPDATED
-    if before is None:
+    if previous is None:
         return None if sync.new is None else "FoundNewReplicaSet"
     if reason in (COMPLETE, PAUSED):
         return RESUMED if reason == PAUSED else COMPLETE
-    return TIMED_OUT if sync.view.now > _progress_deadline_time(owner, before) else reason
+    return TIMED_OUT if sync.view.now > _progress_deadline_time(owner, previous) else reason
 
 
 @history(
@@ -161,26 +169,27 @@ def deployment_sync_updates_progressing_reason(
     if sync.has_failed and not sync.creates:
         return
     status = final_status(sync.owner, sync.answers)
-    found, reason = (
+    actual, reason = (
         condition(status.conditions, "Progressing"),
         _expected_progress_reason(sync, status),
     )
     expected = "unset" if reason is None else f"{_STATUS_BY_REASON.get(reason, 'True')} ({reason})"
-    if _describe_condition(found) != expected:
+    if _describe_condition(actual) != expected:
         yield (
-            f"{seen.sentence()}, with Progressing={_describe_condition(found)}; expected {expected}"
+            f"{seen.sentence()}, with "
+            f"Progressing={_describe_condition(actual)}; expected {expected}"
         )
     elif sync.owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return  # a creation then writes no status, which may keep an earlier condition
     elif sync.creates and sync.answers[0].response.ok and status.updated_replicas:
         yield f"{seen.sentence()}, but still counts the previous template's pods as updated"
-    elif found is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
+    elif actual is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
         if (
-            _progress_deadline_time(sync.owner, found) - sync.view.now
+            _progress_deadline_time(sync.owner, actual) - sync.view.now
             != sync.owner.spec.progress_deadline_seconds
         ):
             yield f"{seen.sentence()}, but its progress does not restart the progress deadline"
-    elif found is not None and not sync.answers and reason not in (COMPLETE, TIMED_OUT, PAUSED):
-        wait = _progress_deadline_time(sync.owner, found) + 1 - sync.view.now
+    elif actual is not None and not sync.answers and reason not in (COMPLETE, TIMED_OUT, PAUSED):
+        wait = _progress_deadline_time(sync.owner, actual) + 1 - sync.view.now
         if seen.requeue_after is None or seen.requeue_after > wait:
             yield f"{seen.sentence()}, but is not requeued for its progress deadline in {wait} s"

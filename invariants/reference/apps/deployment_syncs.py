@@ -79,40 +79,44 @@ def _expected_revision_number(sync: DeploymentSync) -> int:
 
 def _sizes_after_scaling(sync: DeploymentSync, sizes: ReplicasByName) -> ReplicasByName:
     """Return the sizes for a paused or resized Deployment, in the controller's 32-bit numbers."""
-    wanted, new = sync.owner.spec.replicas, sync.new
+    replicas, new = sync.owner.spec.replicas, sync.new
     active = [rs for rs in sync.sets if rs.spec.replicas]
     if len(active) < 2:
-        only = active or ([new] if new else sync.old[-1:])
-        return sizes | {rs.metadata.name: wanted for rs in only}
+        targets = active or ([new] if new else sync.old[-1:])
+        return sizes | {rs.metadata.name: replicas for rs in targets}
     if new is not None:
         desired = annotated_number(new, DESIRED_REPLICAS_ANNOTATION)
-        if new.spec.replicas == new.status.available_replicas == desired == wanted:
+        if new.spec.replicas == new.status.available_replicas == desired == replicas:
             return sizes | {rs.metadata.name: 0 for rs in sync.old}
     if sync.recreates:
         return sizes
-    if not wanted:
+    if not replicas:
         return dict.fromkeys(sizes, 0)
-    most = computed_max_replicas(sync.owner)
-    left = as_int32(most - sum(sizes.values()))
-    limit = min if left > 0 else max
-    order = sorted(active[::-1] if left > 0 else active, key=lambda rs: -rs.spec.replicas)
+    # Proportional scaling: each ReplicaSet keeps its share of replicas + maxSurge, and the largest
+    # absorbs what is left over.
+    max_total = computed_max_replicas(sync.owner)
+    remaining = as_int32(max_total - sum(sizes.values()))
+    clamp = min if remaining > 0 else max
+    # Largest first. Of equal sizes, the newest grows first and the oldest shrinks first.
+    order = sorted(active[::-1] if remaining > 0 else active, key=lambda rs: -rs.spec.replicas)
     result = dict(sizes)
     for rs in order:
-        whole = annotated_number(rs, MAX_REPLICAS_ANNOTATION) or sync.owner.status.replicas
+        old_max_total = annotated_number(rs, MAX_REPLICAS_ANNOTATION) or sync.owner.status.replicas
         size = rs.spec.replicas
-        share = Fraction(as_int32(size * most), whole) if whole else size
+        share = Fraction(as_int32(size * max_total), old_max_total) if old_max_total else size
+        # Round half away from zero.
         rounded = int(share + Fraction(1 if share > 0 else -1, 2))
-        change = left and limit(left, as_int32(rounded - size))
+        change = remaining and clamp(remaining, as_int32(rounded - size))
         result[rs.metadata.name] = as_int32(size + change)
-        left = as_int32(left - change)
+        remaining = as_int32(remaining - change)
     largest = order[0].metadata.name
-    return result | {largest: max(0, as_int32(result[largest] + left))}
+    return result | {largest: max(0, as_int32(result[largest] + remaining))}
 
 
 def _size_with_surge(sync: DeploymentSync, size: int) -> int:
     """Return the largest size that replicas and maxSurge allow a new ReplicaSet of this size."""
-    room = computed_max_replicas(sync.owner) - sum(rs.spec.replicas for rs in sync.sets)
-    return min(sync.owner.spec.replicas, size + max(0, room))
+    headroom = computed_max_replicas(sync.owner) - sum(rs.spec.replicas for rs in sync.sets)
+    return min(sync.owner.spec.replicas, size + max(0, headroom))
 
 
 def _sizes_after_rolling(
@@ -124,9 +128,9 @@ def _sizes_after_rolling(
     """
     if (grown := _size_with_surge(sync, new.spec.replicas)) != new.spec.replicas:
         return sizes | {new.metadata.name: grown}
-    spare = sum(rs.spec.replicas for rs in sync.old) + new.status.available_replicas
-    spare -= rollout_bounds(sync.owner).least
-    if spare <= 0:
+    removable = sum(rs.spec.replicas for rs in sync.old) + new.status.available_replicas
+    removable -= rollout_bounds(sync.owner).least
+    if removable <= 0:
         return sizes
     if any(rs.status.available_replicas > rs.spec.replicas for rs in sync.sets):
         return None
@@ -134,9 +138,9 @@ def _sizes_after_rolling(
     for keeps_available in (True, False):
         for rs in sync.old:
             name = rs.metadata.name
-            gone = min(spare, result[name] - keeps_available * rs.status.available_replicas)
-            result[name] -= gone
-            spare -= gone
+            removed = min(removable, result[name] - keeps_available * rs.status.available_replicas)
+            result[name] -= removed
+            removable -= removed
     return result
 
 
@@ -199,13 +203,16 @@ def deployment_scales_replicasets_per_strategy(
         for e in responses_to_request_type(sync.answers, Create, "ReplicaSet")
     ]
     if created != ([] if initial is None else [initial]):
-        did = f"creating a ReplicaSet with replicas={created[0]}" if created else "creating nothing"
-        due = "no new ReplicaSet yet" if initial is None else f"one with replicas={initial}"
-        yield f"{seen.sentence()}, after {did}; {step} requires {due}"
+        actual = (
+            f"creating a ReplicaSet with replicas={created[0]}" if created else "creating nothing"
+        )
+        required = "no new ReplicaSet yet" if initial is None else f"one with replicas={initial}"
+        yield f"{seen.sentence()}, after {actual}; {step} requires {required}"
     for rs in () if sync.has_failed else sync.requested.values():
         desired = annotated_number(rs, DESIRED_REPLICAS_ANNOTATION)
-        is_left = is_stuck_scaling(sync.owner, sync.sets)  # anomaly B20
-        if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas) and not is_left:
+        # Real Kubernetes also leaves the annotation if no ReplicaSet needs to be scaled.
+        is_stuck = is_stuck_scaling(sync.owner, sync.sets)  # anomaly B20
+        if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas) and not is_stuck:
             yield (
                 f"{seen.sentence()}, but leaves desired-replicas={desired} on ReplicaSet "
                 f"{key_of(rs)}; every later sync will scale instead of rolling out"
@@ -248,9 +255,11 @@ def deployment_new_replicaset_has_latest_revision(
         each.request.obj for each in responses_to_request_type(sync.answers, Create, "ReplicaSet")
     ]
     for rs in current:
-        value = rs.spec.template.labels.get(TEMPLATE_HASH_LABEL)
-        labels = owner.spec.selector.match_labels.set(TEMPLATE_HASH_LABEL, value)
-        if not value or rs.spec.selector != evolve(owner.spec.selector, match_labels=labels):
+        template_hash = rs.spec.template.labels.get(TEMPLATE_HASH_LABEL)
+        labels = owner.spec.selector.match_labels.set(TEMPLATE_HASH_LABEL, template_hash)
+        if not template_hash or rs.spec.selector != evolve(
+            owner.spec.selector, match_labels=labels
+        ):
             yield f"{prefix} {key_of(rs)} does not add its pod-template-hash to the selector"
         if not has_current_template(rs, owner):
             yield f"{prefix} {key_of(rs)} does not have the Deployment's template"
@@ -350,23 +359,26 @@ def deployment_prunes_to_revision_history_limit(
         yield f"{seen.sentence()}, but keeps ReplicaSet {key} beyond revisionHistoryLimit"
 
 
-def _performs_rollback(sync: DeploymentSync, sent: Deployment) -> bool:
+def _performs_rollback(sync: DeploymentSync, update: Deployment) -> bool:
     """Return whether an update carries out the requested rollback. 0 is the previous revision."""
-    owner, annotations = sync.owner, _copied_annotations(sent)
-    if ROLLBACK_ANNOTATION in sent.metadata.annotations or _revision_number(
-        sent
+    owner, annotations = sync.owner, _copied_annotations(update)
+    if ROLLBACK_ANNOTATION in update.metadata.annotations or _revision_number(
+        update
     ) != _revision_number(owner):
         return False
     revisions = sorted({*map(_revision_number, sync.sets)} - {0})
-    wanted = annotated_number(owner, ROLLBACK_ANNOTATION)
+    target_revision = annotated_number(owner, ROLLBACK_ANNOTATION)
     targets = [
-        rs for rs in sync.sets if _revision_number(rs) in ([wanted] if wanted else revisions[-2:-1])
+        rs
+        for rs in sync.sets
+        if _revision_number(rs) in ([target_revision] if target_revision else revisions[-2:-1])
     ]
-    if sent.spec == owner.spec:
+    if update.spec == owner.spec:
         is_due = targets and not any(has_current_template(rs, owner) for rs in targets)
         return not is_due and annotations == _copied_annotations(owner)
     return any(
-        has_current_template(rs, sent) and annotations == _copied_annotations(rs) for rs in targets
+        has_current_template(rs, update) and annotations == _copied_annotations(rs)
+        for rs in targets
     )
 
 
@@ -391,12 +403,12 @@ def deployment_updated_only_for_revision_or_rollback(
     if sync.rolls_back and not updates:
         yield f"{seen.sentence()}, but ignores the annotation that requests a rollback"
     for each in updates:
-        sent, annotations = each.request.obj, owner.metadata.annotations
+        update, annotations = each.request.obj, owner.metadata.annotations
         if not sync.rolls_back:
             annotations = annotations.set(REVISION_ANNOTATION, str(_expected_revision_number(sync)))
-            if sent != evolve(owner, metadata=evolve(owner.metadata, annotations=annotations)):
+            if update != evolve(owner, metadata=evolve(owner.metadata, annotations=annotations)):
                 yield (
                     f"{each.sentence()}; it may only set revision {_expected_revision_number(sync)}"
                 )
-        elif not _performs_rollback(sync, sent):
+        elif not _performs_rollback(sync, update):
             yield f"{each.sentence()}, but that is not the requested rollback"

@@ -118,16 +118,16 @@ def deployment_sync_stays_within_max_surge(
 def _initial_totals(view: View, owner: Deployment) -> SurgeTotals:
     spec, owned = owner.spec, selected_dependents(view, owner, ReplicaSet)
     sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
-    rolls = spec.strategy.type == "RollingUpdate"
-    surge = _resolve_max_surge(spec.strategy.max_surge, spec.replicas) if rolls else 0
-    before, most = sum(sizes.values()), spec.replicas + surge
-    is_proportional = before > most and (
+    is_rolling = spec.strategy.type == "RollingUpdate"
+    surge = _resolve_max_surge(spec.strategy.max_surge, spec.replicas) if is_rolling else 0
+    total, max_total = sum(sizes.values()), spec.replicas + surge
+    is_proportional = total > max_total and (
         spec.paused or any(is_scaling_event(rs, owner) for rs in owned)
     )
     largest = tuple(
         name for name in sizes if is_proportional and sizes[name] == max(sizes.values())
     )
-    return SurgeTotals(before, most, FrozenMap(sizes), largest)
+    return SurgeTotals(total, max_total, FrozenMap(sizes), largest)
 
 
 @history(
@@ -166,15 +166,15 @@ def deployment_scale_down_respects_max_unavailable(
         return resized
     if any(rs.status.available_replicas > rs.spec.replicas for rs in owned.values()):
         return resized
-    after = {name: resized.get(name, rs.spec.replicas) for name, rs in owned.items()}
-    shrinks = any(after[name] < rs.spec.replicas for name, rs in owned.items() if rs is not new)
-    least = rollout_bounds(deployment).least
+    sizes = {name: resized.get(name, rs.spec.replicas) for name, rs in owned.items()}
+    shrinks = any(sizes[name] < rs.spec.replicas for name, rs in owned.items() if rs is not new)
+    min_available = rollout_bounds(deployment).least
     unavailable = max(0, new.spec.replicas - new.status.available_replicas)
-    left = sum(after.values())
-    if shrinks and left - unavailable < least:
+    total = sum(sizes.values())
+    if shrinks and total - unavailable < min_available:
         yield (
-            f"{seen.sentence()}: the scale-down leaves {format_count(left, 'pod')}, {unavailable} "
-            f"of them new and unavailable; at least {least} must be available"
+            f"{seen.sentence()}: the scale-down leaves {format_count(total, 'pod')}, {unavailable} "
+            f"of them new and unavailable; at least {min_available} must be available"
         )
     return resized
 
@@ -190,16 +190,16 @@ def deployment_recreate_waits_for_old_pods(
     if seen.process != DEPLOYMENT_CONTROLLER or not isinstance(request, Create | Update):
         return
     owner = seen.view.get(Deployment, str(seen.key))
-    wanted = request.obj
+    written = request.obj
     if owner is None or owner.spec.strategy.type != "Recreate" or owner.spec.paused:
         return
-    if not isinstance(wanted, ReplicaSet) or not wanted.spec.replicas:
+    if not isinstance(written, ReplicaSet) or not written.spec.replicas:
         return
-    now = seen.view.get(ReplicaSet, f"{wanted.metadata.namespace}/{wanted.metadata.name}")
-    if now is not None and now.spec.replicas:
+    cached = seen.view.get(ReplicaSet, f"{written.metadata.namespace}/{written.metadata.name}")
+    if cached is not None and cached.spec.replicas:
         return
     for rs in selected_dependents(seen.view, owner, ReplicaSet):
-        if rs.metadata.name != wanted.metadata.name:
+        if rs.metadata.name != written.metadata.name:
             for pod in seen.view.managed_by(Pod, rs.metadata.uid):
                 if pod.status.phase not in TERMINAL_PHASES:
                     yield (

@@ -1,7 +1,10 @@
 """ReplicaSet expectations: a stale cache does not cause extra pod creations or deletions.
 
-Sources: ``controller_utils.go`` and ``replica_set.go``. A request is compared with what the
+Expectations are the controller's record of the creations and deletions that it has requested and
+not yet observed. They are its ``memory``, by ReplicaSet UID. A request is compared with what the
 controller could know (its cache and its own writes), not with the stored state.
+
+Sources: ``controller_utils.go`` and ``replica_set.go``.
 """
 
 from __future__ import annotations
@@ -81,31 +84,31 @@ def replicaset_creates_no_surplus_pods(
     rs = seen.view.get(ReplicaSet, str(seen.key))
     if rs is None or not isinstance(seen.request, Create):
         return created
-    shown = {key_of(pod): pod for pod in controlled_pods(seen.view, rs)}
-    active = sum(is_active_for(rs, pod) for pod in shown.values())
-    hidden = [
+    cached = {key_of(pod): pod for pod in controlled_pods(seen.view, rs)}
+    active = sum(is_active_for(rs, pod) for pod in cached.values())
+    uncached = [
         key
         for key, uid in created.owners.items()
-        if uid == rs.metadata.uid and key not in shown and seen.view.get(Pod, key) is None
+        if uid == rs.metadata.uid and key not in cached and seen.view.get(Pod, key) is None
     ]
-    if active + len(hidden) + 1 > rs.spec.replicas:
+    if active + len(uncached) + 1 > rs.spec.replicas:
         # a late event explains only an excess that the cache does not show
         yield with_subject(
             rs.metadata.uid if active < rs.spec.replicas else None,
             f"{seen.process} creates a surplus pod for ReplicaSet {seen.key} "
             f"(spec.replicas={rs.spec.replicas}): its cache shows "
-            f"{format_count(active, 'active pod')}, and it has created {len(hidden)} more that "
-            f"the cache does not show yet ({', '.join(hidden) or 'none'})",
+            f"{format_count(active, 'active pod')}, and it has created {len(uncached)} more that "
+            f"the cache does not show yet ({', '.join(uncached) or 'none'})",
         )
     return created
 
 
-def _record_pod_write(created: CreatedPods, seen: ApiEvent) -> CreatedPods:
-    owner = controller_of(seen.obj)
-    if seen.verb == "created" and seen.by == REPLICA_SET_CONTROLLER and owner is not None:
-        return CreatedPods(created.owners.set(seen.key, owner.uid))
-    if seen.key in created.owners and (seen.verb == "deleted" or is_deleting(seen.obj)):
-        return CreatedPods(created.owners.discard(seen.key))
+def _record_pod_write(created: CreatedPods, write: ApiEvent) -> CreatedPods:
+    owner = controller_of(write.obj)
+    if write.verb == "created" and write.by == REPLICA_SET_CONTROLLER and owner is not None:
+        return CreatedPods(created.owners.set(write.key, owner.uid))
+    if write.key in created.owners and (write.verb == "deleted" or is_deleting(write.obj)):
+        return CreatedPods(created.owners.discard(write.key))
     return created
 
 
@@ -141,19 +144,17 @@ def replicaset_deletes_only_surplus_pods(
         return gone
     if isinstance(seen, ReconcileBegan):
         expected = seen.memory.get(rs.metadata.uid)
-        has_given_up = (
-            expected is None or seen.view.now - int(expected.since) > EXPECTATIONS_TIMEOUT
-        )
-        return DeletedPods() if has_given_up and gone.uids else gone
+        has_expired = expected is None or seen.view.now - int(expected.since) > EXPECTATIONS_TIMEOUT
+        return DeletedPods() if has_expired and gone.uids else gone
     if not isinstance(seen.request, Delete) or selects_cached_orphan(seen.view, rs, Pod):
         return gone
     active = [pod for pod in controlled_pods(seen.view, rs) if is_active_for(rs, pod)]
     uids = gone.uids | {pod.metadata.uid for pod in active if pod_key(pod) == seen.request.key}
-    left = sum(pod.metadata.uid not in uids for pod in active)
-    if left < rs.spec.replicas:
+    remaining = sum(pod.metadata.uid not in uids for pod in active)
+    if remaining < rs.spec.replicas:
         yield (
             f"{seen.sentence()}, which leaves ReplicaSet {seen.key} with "
-            f"{format_count(left, 'pod')}, below spec.replicas={rs.spec.replicas}"
+            f"{format_count(remaining, 'pod')}, below spec.replicas={rs.spec.replicas}"
         )
     return DeletedPods(uids)
 
@@ -175,12 +176,12 @@ def replicaset_records_deletion_expectations(
     """The controller expects the deletion of each pod that it deletes and still counts as
     active.
     """
-    for seen in observed:
-        request, name = seen.request, seen.process
+    for call in observed:
+        request, name = call.request, call.process
         if name != REPLICA_SET_CONTROLLER or not isinstance(request, Delete):
             continue
         pod = after.informers[Pod.kind][name].objects.get(request.key)
-        rs = after.informers["ReplicaSet"][name].objects.get(str(seen.key))
+        rs = after.informers["ReplicaSet"][name].objects.get(str(call.key))
         if pod is None or rs is None or pod.obj.metadata.uid != request.uid:
             continue
         owner = controller_of(pod.obj)
@@ -188,7 +189,7 @@ def replicaset_records_deletion_expectations(
             continue
         if request.uid not in getattr(after.processes[name].memory.get(owner.uid), "deletions", ()):
             yield (
-                f"{seen.sentence()} without recording the deletion in its expectations, so the "
+                f"{call.sentence()} without recording the deletion in its expectations, so the "
                 "next reconcile will still count the pod"
             )
 
@@ -212,17 +213,17 @@ def replicaset_lowers_expectations_once_per_creation(
     Deleting a ReplicaSet removes its expectations.
     """
     name = observed[0].process  # there may be several replicas, one of which leads
-    was, now = (plane.processes[name].memory or {} for plane in (before, after))
+    old, new = (plane.processes[name].memory or {} for plane in (before, after))
     match observed:
         case [Notified(events=[event])] if event.kind == Pod.kind:
-            uid, due = (
+            uid, due_drop = (
                 _controller_uid(event.obj),
                 int(event.type == "ADDED" and not is_deleting(event.obj)),
             )
         case [Answered(request=Create() as made) as answered, Asked(request=Create())]:
-            uid, due = _controller_uid(made.obj), int(not answered.response.ok)
+            uid, due_drop = _controller_uid(made.obj), int(not answered.response.ok)
         case [Notified(events=[event])] if event.type == "DELETED":
-            if event.obj.metadata.uid in now:
+            if event.obj.metadata.uid in new:
                 yield (
                     f"{observed[0].sentence()}, but keeps the expectations of the deleted "
                     "ReplicaSet"
@@ -230,14 +231,15 @@ def replicaset_lowers_expectations_once_per_creation(
             return
         case _:
             return
-    if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
+    if uid in old and uid in new and (drop := old[uid].creations - new[uid].creations) != due_drop:
         yield (
             f"{observed[0].sentence()}; the pending creations in its expectations for ReplicaSet "
-            f"{uid} dropped by {fewer}, but should drop by {due}"
+            f"{uid} dropped by {drop}, but should drop by {due_drop}"
         )
 
 
 PendingCreations = FrozenMap[str, int]
+"""The number of creations that a sync expects but has not requested, by process."""
 
 
 @ghost(
@@ -283,12 +285,16 @@ def replicaset_drops_expectations_of_skipped_creates(
         return
     if not isinstance(last.request.obj, Pod) or any(isinstance(e.request, Create) for e in later):
         return
-    uid, due = _controller_uid(last.request.obj), left.get(last.process, 0) + (not last.response.ok)
-    was, now = (plane.processes[last.process].memory or {} for plane in (before, after))
-    if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
+    # left counts the creations that the sync expected but never requested.
+    uid, due_drop = (
+        _controller_uid(last.request.obj),
+        left.get(last.process, 0) + (not last.response.ok),
+    )
+    old, new = (plane.processes[last.process].memory or {} for plane in (before, after))
+    if uid in old and uid in new and (drop := old[uid].creations - new[uid].creations) != due_drop:
         yield (
             f"{last.sentence()}; after this last creation of the reconcile, the pending creations "
-            f"in its expectations dropped by {fewer}, but should drop by {due} (failed and "
+            f"in its expectations dropped by {drop}, but should drop by {due_drop} (failed and "
             "skipped creations)"
         )
 
@@ -304,10 +310,10 @@ def replicaset_expects_deletion_until_observed(
 ) -> Iterator[str]:
     """An expected deletion is cleared when it is observed or its request fails, and not earlier."""
     for observation in observed:
-        was, now = (plane.processes[observation.process].memory or {} for plane in (before, after))
-        for owner, uid, is_over in _deletion_expectation_updates(observation, was):
-            expected = owner in was and uid in was[owner].deletions
-            if expected and is_over == (uid in now[owner].deletions):
+        old, new = (plane.processes[observation.process].memory or {} for plane in (before, after))
+        for owner, uid, is_over in _deletion_expectation_updates(observation, old):
+            expected = owner in old and uid in old[owner].deletions
+            if expected and is_over == (uid in new[owner].deletions):
                 yield (
                     f"{observation.sentence()}, but the controller "
                     f"{'still' if is_over else 'no longer'} expects the deletion of pod {uid}"
@@ -374,11 +380,15 @@ def replicaset_sets_expectations_before_pod_writes(nothing: None, seen: Asked) -
     if rs is None:
         return
     expected = seen.memory.get(rs.metadata.uid)
-    gap = rs.spec.replicas - sum(is_active_for(rs, pod) for pod in controlled_pods(seen.view, rs))
-    found = expected and (expected.creations, len(expected.deletions), expected.since)
-    due = min(max(0, gap), BURST_REPLICAS), min(max(0, -gap), BURST_REPLICAS), seen.view.now
-    if found != due:
-        yield f"{seen.sentence()}; its expected (creations, deletions, time) are {found}, not {due}"
+    missing = rs.spec.replicas - sum(
+        is_active_for(rs, pod) for pod in controlled_pods(seen.view, rs)
+    )
+    actual = expected and (expected.creations, len(expected.deletions), expected.since)
+    due = min(max(0, missing), BURST_REPLICAS), min(max(0, -missing), BURST_REPLICAS), seen.view.now
+    if actual != due:
+        yield (
+            f"{seen.sentence()}; its expected (creations, deletions, time) are {actual}, not {due}"
+        )
 
 
 @transition(
@@ -392,11 +402,11 @@ def replicaset_keeps_expectations_until_deleted(
 ) -> Iterator[str]:
     """Unfulfilled expectations are dropped only when their ReplicaSet is deleted or replaced."""
     name = observed[0].process
-    was, now = before.processes[name].memory, after.processes[name].memory
-    if was is now or not is_process_up(after, name):
+    old, new = before.processes[name].memory, after.processes[name].memory
+    if old is new or not is_process_up(after, name):
         return
-    for uid in was.keys() - now.keys():
+    for uid in old.keys() - new.keys():
         cached = after.informers[ReplicaSet.kind][name].objects.values()
-        is_pending = was[uid].creations > 0 or was[uid].deletions
+        is_pending = old[uid].creations > 0 or old[uid].deletions
         if is_pending and any(each.obj.metadata.uid == uid for each in cached):
             yield f"{observed[0].sentence()}, and drops the expectations of ReplicaSet {uid}"

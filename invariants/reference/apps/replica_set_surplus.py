@@ -1,7 +1,10 @@
 """Surplus pods of a ReplicaSet, counted in the store.
 
-Source: kubernetes/kubernetes issue 129795. ``replica_set_expectations.py`` compares each creation
-with the controller's cache instead.
+In real Kubernetes, expectations expire after five minutes, so a controller whose cache is still
+stale creates surplus pods (anomaly B2). ``replica_set_expectations.py`` compares each creation with
+the controller's cache instead.
+
+Source: kubernetes/kubernetes issue 129795.
 """
 
 from __future__ import annotations
@@ -65,8 +68,8 @@ def pods_known_to_replicasets(
         return frozenset() if is_in_doubt else uids
     if seen.verb == "created":
         return uids | {seen.uid} if seen.by == REPLICA_SET_CONTROLLER else uids
-    was, now = seen.before.metadata, seen.obj.metadata
-    is_same = was.labels == now.labels and was.owner_references == now.owner_references
+    old, new = seen.before.metadata, seen.obj.metadata
+    is_same = old.labels == new.labels and old.owner_references == new.owner_references
     stays = seen.verb == "updated" and is_same and is_active(seen.obj)
     return uids if stays or seen.uid not in uids else uids - {seen.uid}
 
@@ -94,16 +97,17 @@ def replicaset_creates_no_surplus_despite_cache_lag(
 
     A controller that has restarted, or whose creation got a server error, cannot know that count.
     """
-    seen = observed[-1]
-    is_stored, request = isinstance(seen, ApiEvent), seen.request
+    observation = observed[-1]
+    is_stored, request = isinstance(observation, ApiEvent), observation.request
     if not isinstance(request, Create) or (owner := controller_of(request.obj)) is None:
         return
-    most = highest.get(owner.uid)
-    if most is None or len(known) < most:
+    max_replicas = highest.get(owner.uid)
+    if max_replicas is None or len(known) < max_replicas:
         return
     if after.config.controller_replicas > 1 or was_fault_injected(after, "crash process"):
         return
     for rs in (each for each in after.objects(ReplicaSet.kind) if each.metadata.uid == owner.uid):
+        # Count the new pod too if it has been requested but not stored yet.
         count = (not is_stored) + sum(
             pod.metadata.uid in known
             and is_active(pod)
@@ -111,10 +115,10 @@ def replicaset_creates_no_surplus_despite_cache_lag(
             and selector_matches(rs.spec.selector, pod.metadata.labels)
             for pod in after.objects(Pod.kind)
         )
-        if count > most:
+        if count > max_replicas:
             yield with_subject(
                 owner.uid,
                 f"{REPLICA_SET_CONTROLLER} creates a surplus pod for ReplicaSet {key_of(rs)}, "
                 f"which already has {format_count(count - 1, 'active pod')}; spec.replicas has "
-                f"never been above {most}",
+                f"never been above {max_replicas}",
             )

@@ -1,8 +1,11 @@
 """What one sync of a ReplicaSet must do: claim pods, create or delete them, and report.
 
+A finished sync is compared with the cache that it began with. To *claim* is to adopt and release
+dependents, as in upstream's ``ClaimPods``; ``claim.rest`` holds the sync's responses after that
+phase. The rules for claims and retries also apply to Deployments.
+
 Sources: Kubernetes documentation (ReplicaSet), the API reference of ReplicaSetStatus,
-``replica_set.go`` and ``controller_ref_manager.go``. A finished sync is compared with the cache
-that it began with. The rules for claims and retries also apply to Deployments.
+``replica_set.go`` and ``controller_ref_manager.go``.
 """
 
 from __future__ import annotations
@@ -55,8 +58,10 @@ def _due_adoptions_and_releases(view: View, claim: DependentClaiming) -> dict[st
     ):
         for obj in filter(is_claimable, view.managed_by(claim.kind, uid)):
             is_selected = selector_matches(owner.spec.selector, obj.metadata.labels)
-            is_free = obj.metadata.namespace == owner.metadata.namespace and not is_deleting(obj)
-            if is_selected and is_free if verb == "adopt" else not is_selected:
+            is_adoptable = obj.metadata.namespace == owner.metadata.namespace and not is_deleting(
+                obj
+            )
+            if is_selected and is_adoptable if verb == "adopt" else not is_selected:
                 due[key_of(obj)] = verb
     return due
 
@@ -85,15 +90,15 @@ def workload_sync_adopts_and_releases_first(
     if sync is None or claim is None:
         return
     due, kind = _due_adoptions_and_releases(sync.view, claim), claim.kind.kind
-    for key, sent in claim.updates.items():
-        cached = sync.view.get(sent.kind, key)
+    for key, update in claim.updates.items():
+        cached = sync.view.get(update.kind, key)
         if key not in due:
             yield f"{seen.sentence()}, after changing the controller of {kind} {key} for no reason"
-        elif _without_owner_reference(sent, claim.owner) != _without_owner_reference(
+        elif _without_owner_reference(update, claim.owner) != _without_owner_reference(
             cached, claim.owner
         ):
             yield f"{seen.sentence()}, after changing more of {kind} {key} than its controller"
-        elif sum(e.uid == claim.owner.metadata.uid for e in sent.metadata.owner_references) > 1:
+        elif sum(e.uid == claim.owner.metadata.uid for e in update.metadata.owner_references) > 1:
             yield f"{seen.sentence()}, after giving {kind} {key} two references to one owner"
     if "adopt" not in due.values() and responses_to_request_type(
         sync.answers, Get, claim.owner.kind
@@ -166,26 +171,28 @@ def replicaset_sync_creates_or_deletes_exact_diff(
     if found is None:
         return
     sync, claim = found
-    rs, expected = claim.owner, sync.memory.get(claim.owner.metadata.uid)
+    rs, expectations = claim.owner, sync.memory.get(claim.owner.metadata.uid)
     creations = responses_to_request_type(claim.rest, Create, Pod.kind)
     deleted = {each.request.key for each in responses_to_request_type(claim.rest, Delete, Pod.kind)}
     for key in sorted(deleted.difference(map(key_of, claim.owned))):
         yield f"{seen.sentence()}, after deleting pod {key}, which is not one of its active pods"
-    gap = max(-BURST_REPLICAS, min(BURST_REPLICAS, rs.spec.replicas - len(claim.owned)))
+    # Negative if there are surplus pods.
+    missing = max(-BURST_REPLICAS, min(BURST_REPLICAS, rs.spec.replicas - len(claim.owned)))
     done, why = (len(creations), len(deleted)), f"for spec.replicas={rs.spec.replicas}"
-    is_pending = expected is not None and (expected.creations > 0 or expected.deletions)
+    is_pending = expectations is not None and (expectations.creations > 0 or expectations.deletions)
     if is_deleting(rs):
-        gap, why = 0, "for a terminating ReplicaSet"
-    elif is_pending and sync.view.now - expected.since <= EXPECTATIONS_TIMEOUT:
+        missing, why = 0, "for a terminating ReplicaSet"
+    elif is_pending and sync.view.now - expectations.since <= EXPECTATIONS_TIMEOUT:
         if len(claim.rest) < len(sync.answers):
             return  # events may have fulfilled its expectations during the claim
-        gap, why = 0, "while it still expects earlier changes"
-    if done[0] < gap and not all(each.response.ok for each in creations):
+        missing, why = 0, "while it still expects earlier changes"
+    if done[0] < missing and not all(each.response.ok for each in creations):
         return
-    if done != (max(0, gap), max(0, -gap)):
+    if done != (max(0, missing), max(0, -missing)):
         yield (
             f"{seen.sentence()}, after {format_count(done[0], 'pod creation')} and "
-            f"{format_count(done[1], 'deletion')}; expected {max(0, gap)} and {max(0, -gap)} {why}"
+            f"{format_count(done[1], 'deletion')}; expected "
+            f"{max(0, missing)} and {max(0, -missing)} {why}"
         )
 
 
@@ -247,16 +254,16 @@ def replicaset_sync_updates_status(
     yield from find_stale_fields(seen.sentence(), status, counts)
     if counts["available_replicas"] == counts["ready_replicas"]:
         return
-    seconds = rs.spec.min_ready_seconds
+    min_ready = rs.spec.min_ready_seconds
     for pod in filter(is_ready, claim.owned):
         since = pod.status.ready_since
-        wait = 0 if since is None else since + seconds - now
+        wait = 0 if since is None else since + min_ready - now
         if wait > 0 and (seen.requeue_after is None or seen.requeue_after > wait):
             yield f"{seen.sentence()}, but is not requeued to count {key_of(pod)} in {wait} s"
 
 
 def _check_replica_failure(
-    seen: ReconcileRan, claim: DependentClaiming, status: Any
+    sync_end: ReconcileRan, claim: DependentClaiming, status: Any
 ) -> Iterator[str]:
     reasons = []
     if not all(
@@ -265,16 +272,18 @@ def _check_replica_failure(
         reasons = ["FailedCreate"]
     elif any(map(is_failed_request, responses_to_request_type(claim.rest, Delete, Pod.kind))):
         reasons = ["FailedDelete"]
-    earlier, reported = (
+    previous, reported = (
         [
             each.reason
-            for each in of.conditions
+            for each in each_status.conditions
             if (each.type, each.status) == ("ReplicaFailure", "True")
         ]
-        for of in (claim.owner.status, status)
+        for each_status in (claim.owner.status, status)
     )
-    if reported != (expected := reasons and (earlier or reasons)):
+    # An existing condition keeps its reason for as long as failures continue.
+    if reported != (expected := reasons and (previous or reasons)):
         yield (
-            f"{seen.sentence()}, with the ReplicaFailure reason {', '.join(reported) or 'unset'}; "
+            f"{sync_end.sentence()}, with the ReplicaFailure "
+            f"reason {', '.join(reported) or 'unset'}; "
             f"expected {', '.join(expected) or 'no such condition'}"
         )

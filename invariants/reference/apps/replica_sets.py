@@ -1,8 +1,12 @@
 """The ReplicaSet controller's status, event handlers and scale-down order.
 
-Sources: Kubernetes documentation (ReplicaSet), KEP-2185 and ``replica_set.go``. Requests are
-compared with the pods in the controller's cache. See also
+Requests are compared with the pods in the controller's cache. See also
 :mod:`invariants.reference.apps.replica_set_expectations`.
+
+Real Kubernetes ranks the pods only once per sync, so a scale-down by several pods can empty one
+node and leave another untouched (anomaly B13).
+
+Sources: Kubernetes documentation (ReplicaSet), KEP-2185 and ``replica_set.go``.
 """
 
 from __future__ import annotations
@@ -60,12 +64,12 @@ def replicaset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str
     ready = [pod for pod in pods if is_ready(pod)]
     available = [p for p in ready if has_been_ready_for(p, rs.spec.min_ready_seconds, view.now)]
     reported = rs.status.replicas, rs.status.ready_replicas, rs.status.available_replicas
-    found = len(pods), len(ready), len(available)
-    if reported != found:
+    cached = len(pods), len(ready), len(available)
+    if reported != cached:
         yield (
             f"{seen.sentence()} with replicas={reported[0]}, readyReplicas={reported[1]}, "
-            f"availableReplicas={reported[2]}, but its cache shows {found[0]} active, {found[1]} "
-            f"ready and {found[2]} available pods"
+            f"availableReplicas={reported[2]}, but its cache shows {cached[0]} active, {cached[1]} "
+            f"ready and {cached[2]} available pods"
         )
 
 
@@ -133,21 +137,21 @@ def replicaset_enqueued_on_pod_event(
         old_queue, new_queue = (
             plane.processes[notification.process].queue for plane in (before, after)
         )
-        known = after.informers[ReplicaSet.kind][notification.process].objects
+        cached = after.informers[ReplicaSet.kind][notification.process].objects
         for event in notification.events:
-            for key in known if _is_new_orphan(event) else (_replica_set_key(event.obj) or "",):
+            for key in cached if _is_new_orphan(event) else (_replica_set_key(event.obj) or "",):
                 if (
                     key not in new_queue
-                    and key in known
-                    and _event_affects_replica_set(event, key, known[key].obj)
+                    and key in cached
+                    and _event_affects_replica_set(event, key, cached[key].obj)
                 ):
                     yield (
                         f"{notification.sentence()}, but does not enqueue the affected ReplicaSet "
                         f"{key}"
                     )
         for key in map(str, new_queue[len(old_queue) :]):
-            if key in known and not any(
-                _event_affects_replica_set(e, key, known[key].obj) for e in notification.events
+            if key in cached and not any(
+                _event_affects_replica_set(e, key, cached[key].obj) for e in notification.events
             ):
                 yield f"{notification.sentence()}, and enqueues the unrelated ReplicaSet {key}"
 
@@ -173,6 +177,7 @@ def replicaset_scale_down_deletes_ready_pods_last(
     rs, pod = seen.view.get(ReplicaSet, str(seen.key)), seen.view.get(Pod, request.key)
     if rs is None or pod is None or not rs.spec.replicas:
         return gone
+    # The names of the pods that this sync has deleted so far.
     gone = (*gone, pod.metadata.name)
     for other in controlled_pods(seen.view, rs):
         stays = other.metadata.name not in gone and is_active_for(rs, other)
@@ -200,8 +205,9 @@ def _log2_age(moment: int | None, now: int) -> float:
 
 
 def _deletion_rank(pod: Pod, related_nodes: list[str], now: int) -> dict[str, Any]:
-    """Return the pod's scale-down criteria by reason. At the first difference, the lower goes
-    first.
+    """Return the pod's scale-down criteria, in order, by the reason that each gives.
+
+    At the first criterion in which two pods differ, the one with the lower value is deleted first.
     """
     status, cost = pod.status, pod.metadata.annotations.get(DELETION_COST_ANNOTATION, "0")
     ready = [each for each in status.conditions if (each.type, each.status) == ("Ready", "True")]
@@ -222,8 +228,8 @@ def _deletion_rank(pod: Pod, related_nodes: list[str], now: int) -> dict[str, An
 
 def _related_pod_nodes(view: View, rs: ReplicaSet) -> list[str]:
     """Return the node of each pod that any ReplicaSet with the same controller selects."""
-    manager = controller_of(rs)
-    siblings = () if manager is None else tuple(view.managed_by(ReplicaSet, manager.uid))
+    owner = controller_of(rs)
+    siblings = () if owner is None else tuple(view.managed_by(ReplicaSet, owner.uid))
     return [
         pod.spec.node_name
         for pod in view.list(Pod, rs.metadata.namespace)
@@ -259,12 +265,16 @@ def replicaset_scale_down_follows_deletion_ranking(nothing: None, seen: Asked) -
     deleted = [key_of(pod) for pod in order if pod.metadata.uid in deleted_uids]
     kept = [key_of(pod) for pod in order if pod.metadata.uid not in deleted_uids]
     if deleted and kept:
-        last, first = ranks[deleted[-1]], ranks[kept[0]]
-        why = next(why for why in first if first[why] != last[why])
-        if first[why] < last[why]:
+        last_deleted, first_kept = ranks[deleted[-1]], ranks[kept[0]]
+        criterion = next(
+            criterion
+            for criterion in first_kept
+            if first_kept[criterion] != last_deleted[criterion]
+        )
+        if first_kept[criterion] < last_deleted[criterion]:
             yield (
                 f"{seen.process} deletes pod {deleted[-1]}, but should first delete pod "
-                f"{kept[0]}, which {why}"
+                f"{kept[0]}, which {criterion}"
             )
 
 
@@ -317,13 +327,16 @@ def replicaset_scale_down_prefers_fullest_node(
 
     Kubernetes ranks the pods only once per sync, and by other criteria first.
     """
-    for seen in filter(is_scale_down_deletion, observed):
-        pods = _active_siblings(before.objects(Pod.kind), seen.obj)
-        if is_active(seen.before or seen.obj) and all(map(is_ready, pods)):
-            per_node, node = Counter(pod.spec.node_name for pod in pods), seen.obj.spec.node_name
+    for deletion in filter(is_scale_down_deletion, observed):
+        pods = _active_siblings(before.objects(Pod.kind), deletion.obj)
+        if is_active(deletion.before or deletion.obj) and all(map(is_ready, pods)):
+            per_node, node = (
+                Counter(pod.spec.node_name for pod in pods),
+                deletion.obj.spec.node_name,
+            )
             for other in (name for name in per_node if per_node[name] > per_node[node]):
                 yield (
-                    f"the scale-down deletes pod {seen.key} and unbalances the nodes: {node} "
+                    f"the scale-down deletes pod {deletion.key} and unbalances the nodes: {node} "
                     f"keeps {format_count(per_node[node] - 1, 'pod')}, but {other} keeps "
                     f"{per_node[other]}"
                 )

@@ -105,8 +105,8 @@ def _check_replica_set_history(
 def _is_rollout_complete(deployment: Deployment) -> bool:
     status = deployment.status
     counts = {status.updated_replicas, status.replicas, status.available_replicas}
-    is_seen = status.observed_generation >= deployment.metadata.generation
-    return is_seen and counts == {deployment.spec.replicas}
+    is_observed = status.observed_generation >= deployment.metadata.generation
+    return is_observed and counts == {deployment.spec.replicas}
 
 
 def _revision_images(revision: ControllerRevision) -> list[str]:
@@ -131,7 +131,7 @@ def _check_controller_revisions(
     plane: ControlPlane, owner: StatefulSet | DaemonSet
 ) -> Iterator[str]:
     uid = owner.metadata.uid
-    used = {
+    pod_hashes = {
         pod.metadata.labels.get(REVISION_HASH_LABEL)
         for pod in plane.objects(Pod.kind)
         if any(each.uid == uid for each in pod.metadata.owner_references)
@@ -146,7 +146,8 @@ def _check_controller_revisions(
     in_status = (
         getattr(owner.status, name, "") for name in ("current_revision", "update_revision")
     )
-    in_use = {*used, *in_status, *(n.rpartition("-")[2] for n in used if n)}
+    # A pod's label holds the revision's name in a StatefulSet, and only its hash in a DaemonSet.
+    in_use = {*pod_hashes, *in_status, *(n.rpartition("-")[2] for n in pod_hashes if n)}
     newest = max(  # a stale cache can give two revisions the same number
         revisions,
         key=lambda revision: (
@@ -209,26 +210,26 @@ def revision_pruning_keeps_revisions_in_use(
         if rs is None or deployment is None or selects_cached_orphan(view, deployment, ReplicaSet):
             return
         sets = retained_replica_sets(view, deployment)
-        wanted = next((each for each in sets if has_current_template(each, deployment)), None)
-        old = [each for each in sets if each is not wanted and not is_deleting(each)]
+        current = next((each for each in sets if has_current_template(each, deployment)), None)
+        old = [each for each in sets if each is not current and not is_deleting(each)]
         limit = deployment.spec.revision_history_limit
-        younger = [each for each in old if _revision_number(each) >= _revision_number(rs)]
+        as_recent = [each for each in old if _revision_number(each) >= _revision_number(rs)]
         if rs.spec.replicas or rs.status.replicas or rs not in old:
             yield (
                 f"{seen.sentence()}, although that ReplicaSet still has pods or is not an old "
                 "revision"
             )
-        elif len(younger) > limit and not (
+        elif len(as_recent) > limit and not (
             deployment.spec.paused or _is_rollout_complete(deployment)
         ):
             yield (
                 f"{seen.sentence()} before the rollout is complete; old revisions must be kept "
                 "until then for a rollback"
             )
-        elif len(younger) <= limit:
+        elif len(as_recent) <= limit:
             yield (
                 f"{seen.sentence()}, although it is within revisionHistoryLimit={limit} (old "
-                f"revisions at least as recent: {len(younger)})"
+                f"revisions at least as recent: {len(as_recent)})"
             )
     if request.kind == ControllerRevision.kind:
         revision = view.get(ControllerRevision, request.key)

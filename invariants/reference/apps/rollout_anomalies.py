@@ -1,7 +1,16 @@
 """What users expect of a rollout, but real Kubernetes does not guarantee.
 
+Each invariant states one such anomaly, and its ``unless=`` exempts the runs that have the known
+cause:
+
+- B8: a rollout deletes an old pod because a stale status counts an unready pod as available.
+- B9: terminating pods do not count towards maxSurge.
+- B10: no node is left for the surge pod, so the rollout deadlocks.
+
+These rules use the stored state and the running containers, not the controller's cache.
+
 Sources: Kubernetes documentation (Deployments), ``rolling.go``, and the issues that each invariant
-cites. These rules use the stored state and the running containers, not the controller's cache.
+cites.
 """
 
 from __future__ import annotations
@@ -58,13 +67,15 @@ def _ready_after_scaling(plane: ControlPlane, rs: ReplicaSet) -> int:
     return min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in pods))
 
 
-def _deployment_being_rolled(plane: ControlPlane, seen: ApiEvent) -> Deployment | None:
+def _deployment_being_rolled(plane: ControlPlane, write: ApiEvent) -> Deployment | None:
     """Return the Deployment for whose rollout the write scales down a ReplicaSet, or None."""
-    if (seen.by, seen.kind, seen.verb) != (DEPLOYMENT_CONTROLLER, ReplicaSet.kind, "updated"):
+    if (write.by, write.kind, write.verb) != (DEPLOYMENT_CONTROLLER, ReplicaSet.kind, "updated"):
         return None
-    if seen.obj.spec.replicas >= seen.before.spec.replicas:
+    if write.obj.spec.replicas >= write.before.spec.replicas:
         return None
-    owner = next((d for d in plane.objects(Deployment.kind) if is_controlled_by(seen.obj, d)), None)
+    owner = next(
+        (d for d in plane.objects(Deployment.kind) if is_controlled_by(write.obj, d)), None
+    )
     if owner is None or owner.spec.paused:
         return None
     sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
@@ -104,17 +115,20 @@ def deployment_ready_pods_respect_max_unavailable(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A rollout removes no ready pod if that leaves fewer ready pods than maxUnavailable allows."""
-    for seen in observed:
-        owner = _deployment_being_rolled(before, seen)
+    for write in observed:
+        owner = _deployment_being_rolled(before, write)
         if owner is None:
             continue
         sets = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
-        scaled = [seen.obj if key_of(rs) == seen.key else rs for rs in sets]
-        had, left = (sum(_ready_after_scaling(before, rs) for rs in of) for of in (sets, scaled))
-        if left < min(had, least := rollout_bounds(owner).least):
+        scaled = [write.obj if key_of(rs) == write.key else rs for rs in sets]
+        ready_before, ready_after = (
+            sum(_ready_after_scaling(before, rs) for rs in group) for group in (sets, scaled)
+        )
+        if ready_after < min(ready_before, minimum := rollout_bounds(owner).least):
             yield (
-                f"{seen.sentence()}: this leaves Deployment {key_of(owner)} with "
-                f"{format_count(left, 'ready pod')}, but maxUnavailable requires at least {least}"
+                f"{write.sentence()}: this leaves Deployment {key_of(owner)} with "
+                f"{format_count(ready_after, 'ready pod')}, "
+                f"but maxUnavailable requires at least {minimum}"
             )
 
 
@@ -124,28 +138,28 @@ def _exceeds_surge(plane: ControlPlane, owner: Deployment) -> bool:
     return sum(rs.spec.replicas for rs in sets) > rollout_bounds(owner).most
 
 
-def _is_scaling_on_fresh_state(before: ControlPlane, seen: ApiEvent, owner: Deployment) -> bool:
-    """Return whether the controller wrote a ReplicaSet of its own, from the stored specs."""
-    view = cache_view_of_writer(before, seen) if seen.by == DEPLOYMENT_CONTROLLER else None
-    if view is None or seen.kind != ReplicaSet.kind:
+def _is_scaling_on_fresh_state(before: ControlPlane, write: ApiEvent, owner: Deployment) -> bool:
+    """Return whether the controller wrote an owned ReplicaSet from an up-to-date cache."""
+    view = cache_view_of_writer(before, write) if write.by == DEPLOYMENT_CONTROLLER else None
+    if view is None or write.kind != ReplicaSet.kind:
         return False
-    if seen.before is not None and controller_of(seen.before) != controller_of(seen.obj):
+    if write.before is not None and controller_of(write.before) != controller_of(write.obj):
         return False
     cached, stored = (
         [rs.spec for rs in owned_replica_sets(owner, sets)]
         for sets in (view.list(ReplicaSet), before.objects(ReplicaSet.kind))
     )
-    shown = view.get(Deployment, key_of(owner))
-    return cached == stored and shown is not None and shown.spec == owner.spec
+    cached_owner = view.get(Deployment, key_of(owner))
+    return cached == stored and cached_owner is not None and cached_owner.spec == owner.spec
 
 
 def _deployments_over_surge(plane: ControlPlane) -> Iterator[tuple[Deployment, list[Pod]]]:
     """Yield each Deployment with pods of several revisions and too many in all, and those pods."""
     count = len(plane.objects(Pod.kind))
     for each in plane.objects(Deployment.kind):
-        if count > each.spec.replicas and count > (most := rollout_bounds(each).most):
+        if count > each.spec.replicas and count > (max_pods := rollout_bounds(each).most):
             pods = _selected_pods(plane, each)
-            if len(pods) > most and len(set(map(controller_of, pods))) > 1:
+            if len(pods) > max_pods and len(set(map(controller_of, pods))) > 1:
                 yield each, pods
 
 
@@ -203,17 +217,18 @@ def deployment_max_surge_includes_terminating_pods(
 
     Kubernetes does not count terminating pods in a rolling update.
     """
-    for seen in observed:
-        for each, pods in _deployments_over_surge(after) if seen.verb == "created" else ():
-            most = rollout_bounds(each).most
+    for event in observed:
+        for each, pods in _deployments_over_surge(after) if event.verb == "created" else ():
+            max_pods = rollout_bounds(each).most
             yield with_subject(
                 each.metadata.uid,
-                f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods including "
-                f"terminating ones, but replicas + maxSurge allows only {most}",
+                f"{event.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods including "
+                f"terminating ones, but replicas + maxSurge allows only {max_pods}",
             )
 
 
 def _unplaced_pod_keys(plane: ControlPlane) -> Iterator[str]:
+    """Yield the keys of the pods that a scheduler failed to place, or that await a plugin."""
     for name in filter(is_scheduler, plane.names):
         memory = plane.processes[name].memory
         yield from memory.failed

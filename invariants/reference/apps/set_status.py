@@ -40,9 +40,9 @@ def _expected_status(sync: SetSync, reported: Any, update: ControllerRevision) -
     pods, now = list(pods_of(sync).values()), sync.view.now
     expected: dict[str, object] = {"collision_count": expected_collision_count(sync)}
     if reported.kind == "DaemonSet":
-        hashed = update.metadata.labels.get(REVISION_HASH_LABEL)
+        update_hash = update.metadata.labels.get(REVISION_HASH_LABEL)
         return expected | daemon_sets.expected_status_counts(
-            reported, sync.view.list(Node), pods, now, hashed
+            reported, sync.view.list(Node), pods, now, update_hash
         )
     counts, spec = stateful_sets.expected_status_counts(reported, pods, now), reported.spec
     is_complete = spec.update_strategy.type == "RollingUpdate" and all(
@@ -83,6 +83,7 @@ def statefulset_and_daemonset_sync_updates_status(
     update = find_update_revision(sync)
     if update is None or any(_prevents_status_update(sync, each) for each in sync.failures):
         return
+    # The owner as of the sync's last status update, or as cached if there was none.
     *_, reported = sync.owner, *(e.request.obj for e in sync.sent(UpdateStatus, sync.owner.kind))
     for name, value in _expected_status(sync, reported, update).items():
         if (actual := getattr(reported.status, name)) != value:
@@ -107,24 +108,28 @@ def statefulset_and_daemonset_requeue_on_error(
     It is also synced when one of its ready pods has been ready for minReadySeconds, unless that
     is a surge pod whose timer another pod's displaces (anomaly D20).
     """
-    sync, after = syncs.get(seen.process), seen.requeue_after
+    sync, requeue_after = syncs.get(seen.process), seen.requeue_after
     if sync is None or is_deleting(sync.owner):
         return
-    for failure in sync.failures if after is None else ():
+    for failure in sync.failures if requeue_after is None else ():
         if failure.response.code != 404:
             yield f"{failure.sentence()}; {seen.sentence()}, but does not requeue the key"
-    seconds = sync.owner.spec.min_ready_seconds
-    pods = list(pods_of(sync).values()) if seconds and not sync.failures else []
+    min_ready = sync.owner.spec.min_ready_seconds
+    pods = list(pods_of(sync).values()) if min_ready and not sync.failures else []
     surging = ready_surge_pods(pods) if sync.owner.kind == "DaemonSet" else []
     for pod in pods:
-        if pod in surging and has_earlier_min_ready_timer(pod, pods, seconds):
+        if pod in surging and has_earlier_min_ready_timer(pod, pods, min_ready):
             continue
         for each in pod.status.conditions:
             if (each.type, each.status) != ("Ready", "True") or each.last_transition_time is None:
                 continue
-            left = each.last_transition_time + seconds - sync.view.now
-            if left > 0 and not is_deleting(pod) and (after is None or after > left + 1):
+            wait = each.last_transition_time + min_ready - sync.view.now
+            if (
+                wait > 0
+                and not is_deleting(pod)
+                and (requeue_after is None or requeue_after > wait + 1)
+            ):
                 yield (
-                    f"{seen.sentence()}, but does not requeue the key within {left} s, when pod "
+                    f"{seen.sentence()}, but does not requeue the key within {wait} s, when pod "
                     f"{key_of(pod)} becomes available"
                 )

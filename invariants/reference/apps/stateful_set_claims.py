@@ -52,10 +52,10 @@ def statefulset_creates_claims_before_their_pod(
 ) -> Iterator[str]:
     """The claims of a StatefulSet's pod exist when the pod is created."""
     for write in awaited_writes(before, observed, replaced):
-        seen = write.seen
+        creation = write.seen
         for owner in write.owners(StatefulSet.kind)[:1]:  # the templates are immutable
-            for key in claim_keys_for(owner, parse_ordinal(seen.key)):
+            for key in claim_keys_for(owner, parse_ordinal(creation.key)):
                 if not any(write.versions(PersistentVolumeClaim.kind, key)):
                     yield with_subject(
-                        key, f"{seen.sentence()}, but its claim {key} does not exist"
+                        key, f"{creation.sentence()}, but its claim {key} does not exist"
                     )

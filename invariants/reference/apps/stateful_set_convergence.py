@@ -60,15 +60,19 @@ def lost_claims(
     return keys - {seen.key} if seen.verb == "created" else keys
 
 
-def _claims_wrongly_reused(plane: ControlPlane, seen: Asked) -> Iterator[str]:
-    pod = seen.request.obj if isinstance(seen.request, Create) else None
-    owner = seen.view.get(StatefulSet, str(seen.key))
+def _claims_wrongly_reused(plane: ControlPlane, call: Asked) -> Iterator[str]:
+    """Yield the claims of a new pod that the controller keeps although they will not stay.
+
+    Its cache shows no reason to wait for them, but in the store they are gone or owned by a pod.
+    """
+    pod = call.request.obj if isinstance(call.request, Create) else None
+    owner = call.view.get(StatefulSet, str(call.key))
     # PodClaimIsStale (stateful_pod_control.go) ignores a claim's owners under this policy
     retains = owner and owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete"
     for key in claim_keys(pod) if isinstance(pod, Pod) else ():
-        shown = seen.view.get(PersistentVolumeClaim, key)
+        cached = call.view.get(PersistentVolumeClaim, key)
         stored_claim = plane.object(PersistentVolumeClaim.kind, key)
-        seems_to_stay = shown is not None and (retains or not _has_owner_of_kind(shown, Pod.kind))
+        seems_to_stay = cached is not None and (retains or not _has_owner_of_kind(cached, Pod.kind))
         if seems_to_stay and (stored_claim is None or _has_owner_of_kind(stored_claim, Pod.kind)):
             yield key
 
@@ -96,14 +100,18 @@ def statefulset_pvcs_eventually_exist(plane: ControlPlane, gone: frozenset[str])
     """
     configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}
     for owner in plane.objects(StatefulSet.kind):
-        names = [str(each["metadata"]["name"]) for each in owner.spec.volume_claim_templates]
+        template_names = [
+            str(each["metadata"]["name"]) for each in owner.spec.volume_claim_templates
+        ]
         for pod in (
-            pods_owned_by_set(plane, owner).values() if names and not is_deleting(owner) else ()
+            pods_owned_by_set(plane, owner).values()
+            if template_names and not is_deleting(owner)
+            else ()
         ):
-            for name in names:
+            for name in template_names:
                 key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
-                is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
-                if not is_there and key not in configured | gone and not is_deleting(pod):
+                exists = plane.object(PersistentVolumeClaim.kind, key) is not None
+                if not exists and key not in configured | gone and not is_deleting(pod):
                     yield with_subject(
                         pod.metadata.uid,
                         f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not",

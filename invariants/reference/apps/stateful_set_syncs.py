@@ -31,7 +31,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     SetSyncs,
     current_revision,
     find_update_revision,
-    finished_sync,
+    finished_set_sync,
     object_created_by,
     pod_deleted_by,
     pods_of,
@@ -67,11 +67,13 @@ def _revision_for_ordinal(sync: SetSync, ordinal: int) -> ControllerRevision | N
     """
     owner, strategy = sync.owner, sync.owner.spec.update_strategy
     if strategy.rolling_update is not None:
-        kept = strategy.rolling_update.partition
+        partition = strategy.rolling_update.partition
     else:
-        kept = owner.status.current_replicas if strategy.type == "RollingUpdate" else 0
+        partition = owner.status.current_replicas if strategy.type == "RollingUpdate" else 0
     return (
-        current_revision(sync) if ordinal - owner.spec.start < kept else find_update_revision(sync)
+        current_revision(sync)
+        if ordinal - owner.spec.start < partition
+        else find_update_revision(sync)
     )
 
 
@@ -94,9 +96,15 @@ def _find_template_differences(sync: SetSync, pod: Pod, template: PodTemplate) -
         yield "annotations"
     if metadata.finalizers != template.metadata.finalizers:
         yield "finalizers"
-    claimed = list({each["metadata"]["name"] for each in sync.owner.spec.volume_claim_templates})
-    own = [each["name"] for each in rest.get("volumes") or () if each["name"] not in claimed]
-    if sorted(each["name"] for each in pod.spec.rest.get("volumes") or ()) != sorted(claimed + own):
+    claim_volumes = list(
+        {each["metadata"]["name"] for each in sync.owner.spec.volume_claim_templates}
+    )
+    other_volumes = [
+        each["name"] for each in rest.get("volumes") or () if each["name"] not in claim_volumes
+    ]
+    if sorted(each["name"] for each in pod.spec.rest.get("volumes") or ()) != sorted(
+        claim_volumes + other_volumes
+    ):
         yield "volumes"
     added = {k: v for k, v in pod.spec.rest.items() if k in ("hostname", "subdomain", "volumes")}
     if pod.spec != evolve(template.spec, rest=rest.discard("subdomain").update(added)):
@@ -189,13 +197,15 @@ def _deletion_forbidden_reason(sync: SetSync, key: str) -> str:
 
 
 def _next_condemned_ordinal(sync: SetSync, pods: dict[int, Pod]) -> int | None:
-    """Return the condemned ordinal that OrderedReady may delete now: the highest.
+    """Return the highest condemned ordinal if OrderedReady may delete it now, else None.
 
-    It must wait if it is unavailable and so is a lower one.
+    Its pod must wait if it is unavailable and so is a condemned pod with a lower ordinal.
     """
-    *lower, top = sorted(pods.keys() - desired_ordinals(sync.owner))
-    may_go = _is_available(sync, pods[top]) or all(_is_available(sync, pods[n]) for n in lower)
-    return top if may_go and not is_deleting(pods[top]) else None
+    *lower, highest = sorted(pods.keys() - desired_ordinals(sync.owner))
+    may_delete = _is_available(sync, pods[highest]) or all(
+        _is_available(sync, pods[n]) for n in lower
+    )
+    return highest if may_delete and not is_deleting(pods[highest]) else None
 
 
 @history(
@@ -267,12 +277,12 @@ def statefulset_pvc_matches_claim_template(
         yield f"{prefix}, although it exists or its ordinal is not desired"
     else:
         template = owner.spec.volume_claim_templates[keys.index(key)]
-        wanted = decode(
+        template_claim = decode(
             PersistentVolumeClaim,
             {k: thaw(v) for k, v in template.items() if k in ("metadata", "spec")},
         )
         labels = {**(template["metadata"].get("labels") or {}), **owner.spec.selector.match_labels}
-        if claim.spec != wanted.spec or dict(claim.metadata.labels) != labels:
+        if claim.spec != template_claim.spec or dict(claim.metadata.labels) != labels:
             yield f"{prefix} with another spec or other labels than its template and the selector"
 
 
@@ -327,7 +337,7 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
             f"set the owners of {key}" for key in _claims_with_wrong_owners(sync, pods[ordinal])
         )
     if in_order and condemned:
-        due = [each for each in condemned if each == _next_condemned_ordinal(sync, pods)]
+        to_delete = [each for each in condemned if each == _next_condemned_ordinal(sync, pods)]
     else:
         budget = max_unavailable(owner) - sum(not _is_available(sync, pods.get(n)) for n in desired)
         outdated = [
@@ -335,8 +345,8 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
             for ordinal in reversed(ordinals_to_update(owner))
             if (pod := pods.get(ordinal)) and not is_deleting(pod) and _is_outdated(sync, pod)
         ]
-        due = condemned + outdated[: max(0, budget)]
-    for pod in (pods[each] for each in due):
+        to_delete = condemned + outdated[: max(0, budget)]
+    for pod in (pods[each] for each in to_delete):
         if not is_deleting(pod) and key_of(pod) not in sync.keys(Delete, Pod.kind):
             yield f"delete pod {key_of(pod)}, which is condemned or next in the rolling update"
 
@@ -367,7 +377,7 @@ def statefulset_sync_performs_all_due_pod_changes(
     OrderedReady stops at the first pod that is not available; Parallel waits for none. A rolling
     update uses all of maxUnavailable. A sync that meets a terminating claim is retried.
     """
-    sync = finished_sync(seen, syncs)
+    sync = finished_set_sync(seen, syncs)
     if sync is None or (seen.requeue_after is not None and _waits_for_terminating_claim(sync)):
         return
     for action in _find_omitted_work(sync):

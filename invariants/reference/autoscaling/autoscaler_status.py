@@ -29,6 +29,7 @@ SYNC_PERIOD = 15
 
 
 def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
+    """Check that the update changes only the replicas, conditional on the version read."""
     target: Any = read.response.obj
     request: Any = write.request
     if request.obj != evolve(target, spec=evolve(target.spec, replicas=request.obj.spec.replicas)):
@@ -45,18 +46,18 @@ def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def hpa_status_reports_scaling_outcome(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync changes only its target's replica count, and reports the outcome in its status.
 
     The next sync is due within the sync period, whatever the outcome.
     """
-    sync = syncs.get(seen.process)
+    sync = syncs.get(event.process)
     scaler = None if sync is None else sync.view.get(HorizontalPodAutoscaler, sync.key)
     if sync is None or scaler is None:
         return
-    prefix, before = seen.sentence(), scaler.status
-    if seen.requeue_after is None or seen.requeue_after > SYNC_PERIOD:
+    prefix, old_status = event.sentence(), scaler.status
+    if event.requeue_after is None or event.requeue_after > SYNC_PERIOD:
         yield f"{prefix}, but is not requeued within the sync period of {SYNC_PERIOD} s"
     read = next((each for each in sync.answers if isinstance(each.request, Get)), None)
     write = next((each for each in sync.answers if isinstance(each.request, Update)), None)
@@ -64,16 +65,19 @@ def hpa_status_reports_scaling_outcome(
         yield f"{prefix}, without reading its target's replica count"
     target = read.response.obj if read is not None and read.response.ok else None
     current = getattr(getattr(target, "spec", None), "replicas", None)
-    fields = {"current_replicas": current, "last_scale_time": before.last_scale_time}
-    able: tuple[str, ...] = ("True",)
+    fields = {"current_replicas": current, "last_scale_time": old_status.last_scale_time}
+    # The status of the AbleToScale condition, followed by its reason if only one is right.
+    expected_able: tuple[str, ...] = ("True",)
     if read is None or current is None:
-        able = "False", "FailedGetScale"
-        fields["current_replicas"] = before.current_replicas
+        expected_able = "False", "FailedGetScale"
+        fields["current_replicas"] = old_status.current_replicas
     elif write is not None:
         yield from _check_rescale(read, write)
         if write.response.code == 409:
             return
-        able = ("True", "SucceededRescale") if write.response.ok else ("False", "FailedUpdateScale")
+        expected_able = (
+            ("True", "SucceededRescale") if write.response.ok else ("False", "FailedUpdateScale")
+        )
         if write.response.ok:
             wanted = write.response.obj.spec.replicas
             fields |= {"desired_replicas": wanted, "last_scale_time": sync.view.now}
@@ -83,12 +87,12 @@ def hpa_status_reports_scaling_outcome(
         if active.status == "True" or not current:
             fields["desired_replicas"] = current
     yield from find_stale_fields(
-        prefix, status, {"desired_replicas": before.desired_replicas} | fields
+        prefix, status, {"desired_replicas": old_status.desired_replicas} | fields
     )
     found = condition(status.conditions, "AbleToScale")
-    if found is None or (found.status, found.reason)[: len(able)] != able:
-        yield f"{prefix}, but its AbleToScale condition is not {', '.join(able)}"
-    for old in before.conditions:
+    if found is None or (found.status, found.reason)[: len(expected_able)] != expected_able:
+        yield f"{prefix}, but its AbleToScale condition is not {', '.join(expected_able)}"
+    for old in old_status.conditions:
         new = condition(status.conditions, old.type)
         if new is None or (
             new.status == old.status and new.last_transition_time != old.last_transition_time
@@ -107,27 +111,29 @@ def hpa_is_enqueued_and_keeps_scaling_history(
 ) -> Iterator[str]:
     """A new autoscaler is enqueued, and its scaling history lasts until it is deleted."""
     name = observed[0].process
-    was, now = before.processes[name], after.processes[name]
-    events = [e for seen in observed for e in getattr(seen, "events", ())]
+    old_process, process = before.processes[name], after.processes[name]
+    events = [e for each in observed for e in getattr(each, "events", ())]
     events = [e for e in events if e.kind == HorizontalPodAutoscaler.kind]
     for event in events:
-        if event.type == "ADDED" and event.key not in now.queue:
+        if event.type == "ADDED" and event.key not in process.queue:
             yield f"{observed[0].sentence()}, but does not enqueue the new autoscaler"
-        if event.type == "DELETED" and event.obj.metadata.uid in now.memory:
+        if event.type == "DELETED" and event.obj.metadata.uid in process.memory:
             yield f"{observed[0].sentence()}, but keeps the history of the deleted autoscaler"
-    gone = {e.obj.metadata.uid for e in events if e.type == "DELETED"}
-    gone |= {
+    deleted_uids = {e.obj.metadata.uid for e in events if e.type == "DELETED"}
+    # An autoscaler that was recreated under its name counts as deleted too.
+    deleted_uids |= {
         e.old.metadata.uid for e in events if e.old and e.old.metadata.uid != e.obj.metadata.uid
     }
-    for uid in sorted(was.memory.keys() - now.memory.keys() - gone):
+    for uid in sorted(old_process.memory.keys() - process.memory.keys() - deleted_uids):
         yield f"{observed[0].sentence()}, and drops the history of the existing autoscaler {uid}"
     match observed:
         case [Answered() as answer, Asked(request=UpdateStatus(obj=scaler))]:
             able = condition(scaler.status.conditions, "AbleToScale")
-            if able and able.status == "True" and scaler.metadata.uid not in now.memory:
+            if able and able.status == "True" and scaler.metadata.uid not in process.memory:
                 yield f"{answer.sentence()}, but records no scaling history"
 
 
+# Anomaly L21: an edit takes effect only with the next periodic sync, up to 15 s later.
 @transition(
     "kube", source="horizontal.go: updateHPA", sees=(Notified,), by=(HPA_CONTROLLER,), anomaly="L21"
 )
@@ -135,8 +141,8 @@ def hpa_is_enqueued_on_spec_change(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
 ) -> Iterator[str]:
     """An autoscaler whose spec has changed is synced without waiting for the sync period."""
-    for seen in observed:
-        for event in seen.events if seen.stream == HorizontalPodAutoscaler.kind else ():
+    for delivery in observed:
+        for event in delivery.events if delivery.stream == HorizontalPodAutoscaler.kind else ():
             has_changed = event.type == "MODIFIED" and event.old.spec != event.obj.spec
-            if has_changed and event.key not in after.processes[seen.process].queue:
-                yield f"{seen.sentence()}, but leaves the new spec to the next periodic sync"
+            if has_changed and event.key not in after.processes[delivery.process].queue:
+                yield f"{delivery.sentence()}, but leaves the new spec to the next periodic sync"

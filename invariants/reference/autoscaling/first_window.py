@@ -36,9 +36,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 DEFAULT_DOWNSCALE_WINDOW = 300
+"""The default stabilizationWindowSeconds for scaling down."""
 
 
-def _downscale_window(scaler: Any) -> int:
+def _downscale_window_seconds(scaler: Any) -> int:
     rules = scaling_rules_of(scaler, "scaleDown")
     return int(rules.get("stabilizationWindowSeconds", DEFAULT_DOWNSCALE_WINDOW))
 
@@ -49,29 +50,29 @@ FirstWindowsByUid = FrozenMap[str, tuple[int, int]]
 
 @ghost("kube", start=lambda plane: FirstWindowsByUid(), needs=runs_controllers(HPA_CONTROLLER))
 def first_stabilization_windows(
-    windows: FirstWindowsByUid, before: ControlPlane, seen: None, after: ControlPlane
+    windows: FirstWindowsByUid, before: ControlPlane, event: None, after: ControlPlane
 ) -> FirstWindowsByUid:
     """The autoscalers that their controller has known for less than a stabilization window.
 
     A window begins when the controller is first sent the autoscaler, also after a restart. It is
     dropped if the controller is sent another spec.
     """
-    found = {}
+    updated = {}
     for stored in after.objects(HPA_KIND):
-        was = last_delivered(before, HPA_CONTROLLER, HPA_KIND, key_of(stored))
-        now = last_delivered(after, HPA_CONTROLLER, HPA_KIND, key_of(stored))
-        if now is None or not (was is None or now.metadata.uid in windows):
+        old_scaler = last_delivered(before, HPA_CONTROLLER, HPA_KIND, key_of(stored))
+        scaler = last_delivered(after, HPA_CONTROLLER, HPA_KIND, key_of(stored))
+        if scaler is None or not (old_scaler is None or scaler.metadata.uid in windows):
             continue
         # Ghosts are updated before invariants, which must not see the write that they judge.
-        target = before.stored_object(*scale_target_of(now))
+        target = before.stored_object(*scale_target_of(scaler))
         replicas = target.spec.replicas if target and target.kind in SCALABLE_KINDS else 0
-        if was is None and not awaited_requests(before, HPA_CONTROLLER):
-            found[now.metadata.uid] = after.clock, replicas
-        elif was is not None and was.spec == now.spec:
-            since, fewest = windows[now.metadata.uid]
-            if after.clock < since + _downscale_window(now):
-                found[now.metadata.uid] = since, min(fewest, replicas)
-    return windows if found == dict(windows) else FrozenMap(found)
+        if old_scaler is None and not awaited_requests(before, HPA_CONTROLLER):
+            updated[scaler.metadata.uid] = after.clock, replicas
+        elif old_scaler is not None and old_scaler.spec == scaler.spec:
+            since, fewest = windows[scaler.metadata.uid]
+            if after.clock < since + _downscale_window_seconds(scaler):
+                updated[scaler.metadata.uid] = since, min(fewest, replicas)
+    return windows if updated == dict(windows) else FrozenMap(updated)
 
 
 @transition(
@@ -96,14 +97,14 @@ def hpa_waits_a_stabilization_window_after_start(
     controller has watched for that long. It may return to a size that the target has had since.
     """
 
-    def open_window(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
-        if scaler.metadata.uid not in windows or seen.by != HPA_CONTROLLER:
+    def explain_early_scale_down(event: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
+        if scaler.metadata.uid not in windows or event.by != HPA_CONTROLLER:
             return ""
         since, fewest = windows[scaler.metadata.uid]
-        age, window = process_clock(before, seen.by) - since, _downscale_window(scaler)
-        if age >= window or seen.obj.spec.replicas >= fewest:
+        age, window = process_clock(before, event.by) - since, _downscale_window_seconds(scaler)
+        if age >= window or event.obj.spec.replicas >= fewest:
             return ""
-        is_early = is_scale_down_by_metrics(seen, scaler)
+        is_early = is_scale_down_by_metrics(event, scaler)
         return f"it has watched for only {age} s of its {window} s window" if is_early else ""
 
-    yield from check_scaling(before, observed, overtaken, open_window)
+    yield from check_scaling(before, observed, overtaken, explain_early_scale_down)

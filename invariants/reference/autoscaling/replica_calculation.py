@@ -53,7 +53,10 @@ DEFAULT_BEHAVIOR = {
     "scaleUp": (0, (("Pods", 4, 15), ("Percent", 100, 15))),
     "scaleDown": (DOWNSCALE_STABILIZATION, (("Percent", 100, 15),)),
 }
-"""The default stabilization window and policies of each scaling direction."""
+"""The default (stabilization window, policies) of each scaling direction.
+
+A policy is (type, value, periodSeconds).
+"""
 
 
 MetricReading = tuple[int, int | None] | None
@@ -83,7 +86,7 @@ class ScalingHistory:
 
     - ``entries``: the recommendations by autoscaler UID; None once they cannot be determined.
     - ``scaler``, ``pods``, ``now``: the autoscaler, its pods and the time.
-    - ``had``: the replica count that the sync has read.
+    - ``current_replicas``: the replica count that the sync has read.
     - ``may``: the range of replica counts that it may set.
     - ``entry``: its recommendation.
     - ``conditions``: the (type, status, reason) of conditions that it must report; a reason of ""
@@ -96,7 +99,7 @@ class ScalingHistory:
     scaler: Any = None
     pods: tuple[Pod, ...] = ()
     now: int = 0
-    had: int = 0
+    current_replicas: int = 0
     may: tuple[int, int] = (0, 0)
     entry: Recommendation | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
@@ -111,6 +114,11 @@ def _parse_milli(quantity: Any) -> int | None:
 
 
 def _pod_usages(target: Any, pods: list[Pod], name: str) -> Iterator[int | None]:
+    """Yield each pod's usage of the metric in milli-units, or None if it has none.
+
+    A pod's own usage annotation comes first. Otherwise the ready pods share the load that the
+    target's annotation declares.
+    """
     load = _parse_milli(target.metadata.annotations.get(LOAD_PREFIX + name))
     ready_count = sum(map(is_ready, pods))
     for pod in pods:
@@ -121,6 +129,7 @@ def _pod_usages(target: Any, pods: list[Pod], name: str) -> Iterator[int | None]
 
 
 def _is_cpu_initializing(pod: Pod, now: int) -> bool:
+    """Return whether the pod's CPU sample is ignored, because the pod is still starting."""
     condition = next((each for each in pod.status.conditions if each.type == "Ready"), None)
     if condition is None or pod.status.start_time is None:
         return True
@@ -131,12 +140,13 @@ def _is_cpu_initializing(pod: Pod, now: int) -> bool:
 
 
 def _is_within_tolerance(ratio: Fraction) -> bool:
+    """Return whether the usage ratio is within 10 % of 1, the default tolerance."""
     return abs(ratio - 1) <= Fraction(1, 10)
 
 
-def _with_rounding_error(ratio: Fraction, nudge: Fraction) -> Fraction:
+def _with_rounding_error(ratio: Fraction, rounding: Fraction) -> Fraction:
     """Return the ratio with a rounding error, unless a float represents it exactly."""
-    return ratio if ratio.denominator.bit_count() == 1 else ratio * nudge
+    return ratio if ratio.denominator.bit_count() == 1 else ratio * rounding
 
 
 def _sample_pods(
@@ -164,16 +174,17 @@ def _sample_pods(
     if percent and any(name not in each for of_pod in requests.values() for each in of_pod):
         return None
     measured, missing, unready = [], [], []
-    for pod, use in zip(pods, _pod_usages(target, pods, name), strict=True):
+    for pod, usage in zip(pods, _pod_usages(target, pods, name), strict=True):
         requested = sum(each.get(name, 0) for each in requests[pod.metadata.name])
+        # CPU requests are already in milli-units.
         requested *= 1 if name == "cpu" else 1000
-        is_cpu = use is not None and source.get("name") == "cpu"
+        is_cpu = usage is not None and source.get("name") == "cpu"
         if pod.status.phase == "Pending" or (is_cpu and _is_cpu_initializing(pod, state.now)):
             unready.append(requested)
-        elif use is None:
+        elif usage is None:
             missing.append(requested)
         else:
-            measured.append((use, requested))
+            measured.append((usage, requested))
 
     if not measured or (percent and not any(requested for _, requested in measured)):
         return None
@@ -181,7 +192,7 @@ def _sample_pods(
 
 
 def _replicas_for_pod_metric(
-    state: ScalingHistory, target: Any, source: Any, nudge: Fraction
+    state: ScalingHistory, target: Any, source: Any, rounding: Fraction
 ) -> int | None:
     """Return the replicas that a per-pod metric requires, or None if it is unavailable."""
     goal, sample = source["target"], _sample_pods(state, target, source)
@@ -196,17 +207,26 @@ def _replicas_for_pod_metric(
             return Fraction(100 * used // total_requested, percent)
         return Fraction(used // len(measured), average)
 
-    first, known = ratio(), len(measured)
-    if first > 1:
+    measured_ratio, measured_count = ratio(), len(measured)
+    # Pods without a sample damp the change. For a scale-up, they and the unready pods count as
+    # idle. For a scale-down, they count as fully used.
+    if measured_ratio > 1:
         measured += [(0, requested) for requested in (*missing, *unready)]
-    elif first < 1:
-        measured += [(a * max(100, percent) // 100 if percent else average, a) for a in missing]
-    second = ratio()
-    wanted = ceil(_with_rounding_error(second, nudge) * len(measured))
-    changes_direction = (first - 1) * (second - 1) < 0 or (second - 1) * (wanted - state.had) < 0
+    elif measured_ratio < 1:
+        measured += [
+            (request * max(100, percent) // 100 if percent else average, request)
+            for request in missing
+        ]
+    adjusted_ratio = ratio()
+    wanted = ceil(_with_rounding_error(adjusted_ratio, rounding) * len(measured))
+    # The added pods reverse the direction, or the new count moves against the ratio.
+    changes_direction = (measured_ratio - 1) * (adjusted_ratio - 1) < 0 or (adjusted_ratio - 1) * (
+        wanted - state.current_replicas
+    ) < 0
     return (
-        state.had
-        if _is_within_tolerance(second) or (changes_direction and len(measured) > known)
+        state.current_replicas
+        if _is_within_tolerance(adjusted_ratio)
+        or (changes_direction and len(measured) > measured_count)
         else wanted
     )
 
@@ -227,23 +247,23 @@ def _total_metric_value(state: ScalingHistory, target: Any, source: Any) -> int 
 
 
 def _replicas_for_metric(
-    state: ScalingHistory, target: Any, metric: Any, nudge: Fraction
+    state: ScalingHistory, target: Any, metric: Any, rounding: Fraction
 ) -> int | None:
     source = _metric_source(metric)
     if metric["type"] not in ("Object", "External"):
-        return _replicas_for_pod_metric(state, target, source, nudge)
+        return _replicas_for_pod_metric(state, target, source, rounding)
     load = _total_metric_value(state, target, source)
-    each, whole = (_parse_milli(source["target"].get(key)) for key in ("averageValue", "value"))
-    replicas = (each and target.status.replicas) or state.had
-    if load is None or not (goal := each * replicas if each else whole):
+    per_pod, total = (_parse_milli(source["target"].get(key)) for key in ("averageValue", "value"))
+    replicas = (per_pod and target.status.replicas) or state.current_replicas
+    if load is None or not (goal := per_pod * replicas if per_pod else total):
         return None
     ratio = Fraction(load, goal)
     if _is_within_tolerance(ratio):
         return int(replicas)
-    if each:
-        return ceil(Fraction(load, each))
+    if per_pod:
+        return ceil(Fraction(load, per_pod))
     return (
-        ceil(_with_rounding_error(ratio, nudge) * sum(map(is_ready, state.pods)))
+        ceil(_with_rounding_error(ratio, rounding) * sum(map(is_ready, state.pods)))
         if state.pods
         else None
     )
@@ -256,23 +276,30 @@ def _expected_metric_reading(state: ScalingHistory, target: Any, metric: Any) ->
     if metric["type"] in ("Object", "External"):
         load, replicas = _total_metric_value(state, target, source) or 0, target.status.replicas
         is_average = source["target"].get("averageValue") is not None
-        return ceil(Fraction(load, replicas or state.had)) if is_average else load, None
+        return ceil(
+            Fraction(load, replicas or state.current_replicas)
+        ) if is_average else load, None
     measured = (_sample_pods(state, target, source) or ([],))[0]
     used, requested = map(sum, zip(*measured, strict=True))
     is_utilization = source["target"].get("averageUtilization")
     return used // len(measured), 100 * used // requested if is_utilization else None
 
 
-def _recommend_replicas(state: ScalingHistory, target: Any, nudge: Fraction) -> int | None:
+def _recommend_replicas(state: ScalingHistory, target: Any, rounding: Fraction) -> int | None:
     """Return the maximum over all metrics. Scaling down requires every metric to be available."""
     proposals = [
-        _replicas_for_metric(state, target, each, nudge) for each in state.scaler.spec.metrics
+        _replicas_for_metric(state, target, each, rounding) for each in state.scaler.spec.metrics
     ]
-    most = max((each for each in proposals if each is not None), default=None)
-    return None if most is not None and None in proposals and most < state.had else most
+    highest = max((each for each in proposals if each is not None), default=None)
+    return (
+        None
+        if highest is not None and None in proposals and highest < state.current_replicas
+        else highest
+    )
 
 
 def _scaling_rules(scaler: Any, direction: str) -> tuple[int, Any, str | None]:
+    """Return the (stabilization window, policies, selectPolicy) of a scaling direction."""
     rules = (scaler.spec.behavior or {}).get(direction) or {}
     window, defaults = DEFAULT_BEHAVIOR[direction]
     policies = [(p["type"], p["value"], p["periodSeconds"]) for p in rules.get("policies") or ()]
@@ -287,33 +314,35 @@ def _apply_behavior(
     state: ScalingHistory, entries: tuple[Recommendation, ...], side: int
 ) -> tuple[int, int]:
     """Return the lowest (``side`` 0) or highest (1) stabilized count, and the limited one."""
-    current, spec = state.had, state.scaler.spec
+    current, spec = state.current_replicas, state.scaler.spec
 
-    def within(seconds: int) -> list[int]:
+    def recent_counts(seconds: int) -> list[int]:
         recent = (e for e in entries if state.now - e.at < seconds or e is entries[-1])
         return [count for e in recent if (count := (e.least, e.most)[side]) is not None]
 
     up, down = _scaling_rules(state.scaler, "scaleUp"), _scaling_rules(state.scaler, "scaleDown")
     if spec.behavior is None:
-        stable = max(within(DOWNSCALE_STABILIZATION + side))
+        stable = max(recent_counts(DOWNSCALE_STABILIZATION + side))
+        # Without a behavior, one scale-up at most doubles the replicas, or raises them to 4.
         wanted = min(stable, max(2 * current, 4))
     else:
-        stable = wanted = min(max(current, min(within(up[0]))), max(within(down[0])))
+        stable = wanted = min(max(current, min(recent_counts(up[0]))), max(recent_counts(down[0])))
+        # The sign is 1 for a scale-up and -1 for a scale-down.
         sign, (_, policies, select) = (1, up) if wanted > current else (-1, down)
-        steps = []
+        max_changes = []
         for type, value, period in policies:
             period_start = current - sum(e.changed for e in entries if state.now - e.at < period)
-            share = period_start * _with_rounding_error(
+            percent_limit = period_start * _with_rounding_error(
                 Fraction(100 + sign * value, 100), ROUNDING_FACTORS[side]
             )
             limit = (
                 period_start + sign * value
                 if type == "Pods"
-                else (ceil if sign > 0 else floor)(share)
+                else (ceil if sign > 0 else floor)(percent_limit)
             )
-            steps.append(0 if select == "Disabled" else max(0, sign * (limit - current)))
+            max_changes.append(0 if select == "Disabled" else max(0, sign * (limit - current)))
         wanted = current + sign * min(
-            abs(wanted - current), (min if select == "Min" else max)(steps)
+            abs(wanted - current), (min if select == "Min" else max)(max_changes)
         )
     return stable, int(max(spec.min_replicas, min(spec.max_replicas, wanted)))
 
@@ -328,15 +357,18 @@ def _scaling_limited_reason(spec: Any, stable: int, wanted: int) -> str:
 
 
 def _with_scale_target(state: ScalingHistory, target: Any) -> ScalingHistory:
+    """Return the state with what the sync must do, now that it has read its target."""
     uid, spec, current = state.scaler.metadata.uid, state.scaler.spec, target.spec.replicas
     pods = tuple(
         pod for pod in state.pods if selector_matches(target.spec.selector, pod.metadata.labels)
     )
     earlier = state.entries.get(uid, (Recommendation(state.now, current, current),)) or ()
-    state = evolve(state, entries=state.entries.set(uid, earlier), pods=pods, had=current)
-    bounded = current and max(spec.min_replicas, min(spec.max_replicas, current))
+    state = evolve(
+        state, entries=state.entries.set(uid, earlier), pods=pods, current_replicas=current
+    )
+    clamped = current and max(spec.min_replicas, min(spec.max_replicas, current))
     candidates: list[int | None] = [None]
-    if current == bounded > 0 and not (state.is_shared and pods):
+    if current == clamped > 0 and not (state.is_shared and pods):
         candidates = [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
         state = evolve(
             state, readings=tuple(_expected_metric_reading(state, target, m) for m in spec.metrics)
@@ -344,11 +376,13 @@ def _with_scale_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     counts = [each for each in candidates if each is not None]
     if not counts:
         inactive = ("ScalingActive", "False", "" if current else "ScalingDisabled")
-        state = evolve(state, conditions=(inactive,) if current == bounded else ())
-        return evolve(state, may=(bounded, bounded), entry=Recommendation(state.now, None, None))
+        state = evolve(state, conditions=(inactive,) if current == clamped else ())
+        return evolve(state, may=(clamped, clamped), entry=Recommendation(state.now, None, None))
+    # Rounding decides whether there is a recommendation, so the history is unknown from here.
     if len(counts) < len(candidates):
         return ScalingHistory(state.entries.set(uid, None))
     entry = Recommendation(state.now, min(counts), max(counts))
+    # Each is a pair: the count after stabilization, and the count after the limits.
     low, high = (_apply_behavior(state, (*earlier, entry), side) for side in (0, 1))
     conditions = [("ScalingActive", "True", "ValidMetricFound")]
     if low == high:
@@ -374,8 +408,8 @@ _NO_SYNCS = ControllerSyncs()
     ghosts=(syncs_in_progress,),
 )
 def hpa_replicas_match_metrics(
-    book: ScalingHistory,
-    seen: ReconcileBegan | Answered | ReconcileRan,
+    state: ScalingHistory,
+    event: ReconcileBegan | Answered | ReconcileRan,
     syncs: ControllerSyncs = _NO_SYNCS,
 ) -> Generator[str, None, ScalingHistory]:
     """An autoscaler scales to exactly what its metrics require, within its windows and policies.
@@ -383,55 +417,62 @@ def hpa_replicas_match_metrics(
     Its status gives the value of each metric, and says what limited the result. Autoscalers that
     share a target ignore their metrics.
     """
-    if seen.process != HPA_CONTROLLER:
-        return book
-    if isinstance(seen, ReconcileBegan):
-        return _start_sync(book, seen)
-    if isinstance(seen, ReconcileRan) and book.conditions and seen.process in syncs:
-        yield from _check_status(book, seen, syncs[seen.process])
-    if book.scaler is None:
-        return book if isinstance(seen, Answered) else ScalingHistory(book.entries)
-    wanted, uid = book.had, book.scaler.metadata.uid
-    if isinstance(seen, Answered) and isinstance(seen.request, Get):
-        found = seen.response.obj if seen.response.ok else None
+    if event.process != HPA_CONTROLLER:
+        return state
+    if isinstance(event, ReconcileBegan):
+        return _start_sync(state, event)
+    if isinstance(event, ReconcileRan) and state.conditions and event.process in syncs:
+        yield from _check_status(state, event, syncs[event.process])
+    if state.scaler is None:
+        return state if isinstance(event, Answered) else ScalingHistory(state.entries)
+    wanted, uid = state.current_replicas, state.scaler.metadata.uid
+    if isinstance(event, Answered) and isinstance(event.request, Get):
+        found = event.response.obj if event.response.ok else None
         scales = found is not None and found.kind in ("Deployment", "ReplicaSet", "StatefulSet")
-        return _with_scale_target(book, found) if scales else ScalingHistory(book.entries)
-    if book.entry is None:
-        return ScalingHistory(book.entries)
+        return _with_scale_target(state, found) if scales else ScalingHistory(state.entries)
+    if state.entry is None:
+        return ScalingHistory(state.entries)
     code = 200
-    if isinstance(seen, Answered) and isinstance(seen.request, Update):
-        wanted, code = seen.request.obj.spec.replicas, seen.response.code
-    if not book.may[0] <= wanted <= book.may[1]:
+    if isinstance(event, Answered) and isinstance(event.request, Update):
+        wanted, code = event.request.obj.spec.replicas, event.response.code
+    if not state.may[0] <= wanted <= state.may[1]:
         yield (
-            f"{seen.sentence()}: the target goes from {book.had} to {wanted} replicas, but the "
-            f"metrics and scaling behavior require {book.may[0]}"
+            f"{event.sentence()}: the target goes from "
+            f"{state.current_replicas} to {wanted} replicas, but the "
+            f"metrics and scaling behavior require {state.may[0]}"
         )
     if code == 409:
-        return ScalingHistory(book.entries)
-    wanted = wanted if code < 400 else book.had
-    rules = [_scaling_rules(book.scaler, direction) for direction in DEFAULT_BEHAVIOR]
+        return ScalingHistory(state.entries)
+    wanted = wanted if code < 400 else state.current_replicas
+    rules = [_scaling_rules(state.scaler, direction) for direction in DEFAULT_BEHAVIOR]
+    # Keep the recommendations for the longest window or policy period.
     longest = max(max(window, *(each[2] for each in policies)) for window, policies, _ in rules)
-    kept = (each for each in book.entries[uid] or () if book.now - each.at <= longest)
-    entry = evolve(book.entry, changed=wanted - book.had, behavior=book.scaler.spec.behavior)
-    entries = book.entries.set(uid, (*kept, entry))
-    if isinstance(seen, ReconcileRan):
+    kept = (each for each in state.entries[uid] or () if state.now - each.at <= longest)
+    entry = evolve(
+        state.entry, changed=wanted - state.current_replicas, behavior=state.scaler.spec.behavior
+    )
+    entries = state.entries.set(uid, (*kept, entry))
+    if isinstance(event, ReconcileRan):
         return ScalingHistory(entries)
-    return ScalingHistory(entries, conditions=book.conditions, readings=book.readings)
+    return ScalingHistory(entries, conditions=state.conditions, readings=state.readings)
 
 
-def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: ControllerSync) -> Iterator[str]:
+def _check_status(
+    state: ScalingHistory, event: ReconcileRan, sync: ControllerSync
+) -> Iterator[str]:
+    """Check the conditions and currentMetrics that the sync leaves in the status."""
     scaler: Any = sync.view.get(HorizontalPodAutoscaler, sync.key)
     status = final_status(scaler, sync.answers)
     reported = {each.type: (each.status, each.reason) for each in status.conditions}
-    for type, value, reason in book.conditions:
+    for type, value, reason in state.conditions:
         found = reported.get(type, ("unset", ""))
         if found != (value, reason or found[1]):
-            yield f"{seen.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
+            yield f"{event.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
     readings = tuple(map(_reported_metric_reading, status.current_metrics, scaler.spec.metrics))
-    if book.readings and readings != book.readings:
+    if state.readings and readings != state.readings:
         yield (
-            f"{seen.sentence()}, with the (value, utilization) {readings} in currentMetrics; "
-            f"expected {book.readings}"
+            f"{event.sentence()}, with the (value, utilization) {readings} in currentMetrics; "
+            f"expected {state.readings}"
         )
 
 
@@ -447,23 +488,23 @@ def _reported_metric_reading(reported: Any, metric: Any) -> MetricReading:
     return amount, current.get("averageUtilization")
 
 
-def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:
+def _start_sync(state: ScalingHistory, event: ReconcileBegan) -> ScalingHistory:
     """Return the history at the start of a sync. A restarted controller has none.
 
     An autoscaler whose behavior was edited is not checked, because its window may now exceed the
     recorded history.
     """
-    scaler = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
+    scaler = event.view.get(HorizontalPodAutoscaler, str(event.key))
     if scaler is None or not scaler.spec.min_replicas:
         return ScalingHistory(state.entries)
     uid = scaler.metadata.uid
-    entries = state.entries if uid in seen.memory else state.entries.discard(uid)
+    entries = state.entries if uid in event.memory else state.entries.discard(uid)
     past = entries.get(uid)
-    is_edited = uid in seen.memory and (not past or past[-1].behavior != scaler.spec.behavior)
+    is_edited = uid in event.memory and (not past or past[-1].behavior != scaler.spec.behavior)
     if is_edited:
         return ScalingHistory(entries.set(uid, None))
     pods, is_shared = (
-        seen.view.list(Pod, scaler.metadata.namespace),
-        shares_scale_target(seen.view.list(HorizontalPodAutoscaler), scaler),
+        event.view.list(Pod, scaler.metadata.namespace),
+        shares_scale_target(event.view.list(HorizontalPodAutoscaler), scaler),
     )
-    return ScalingHistory(entries, scaler, pods, seen.view.now, is_shared=is_shared)
+    return ScalingHistory(entries, scaler, pods, event.view.now, is_shared=is_shared)

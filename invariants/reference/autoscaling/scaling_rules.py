@@ -35,36 +35,40 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
-def _scale_request(seen: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
+def _scale_request(event: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
     """Return (autoscaler, updated target) if the request scales a target, else None."""
-    if seen.process != HPA_CONTROLLER or not isinstance(seen.request, Update):
+    if event.process != HPA_CONTROLLER or not isinstance(event.request, Update):
         return None
-    scaler = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
-    return None if scaler is None else (scaler, seen.request.obj)
+    scaler = event.view.get(HorizontalPodAutoscaler, str(event.key))
+    return None if scaler is None else (scaler, event.request.obj)
 
 
 @history("kube", source=f"{HPA_DOCS}", sees=(Asked,), by=(HPA_CONTROLLER,))
-def hpa_respects_min_and_max_replicas(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def hpa_respects_min_and_max_replicas(nothing: None, event: Asked) -> Generator[str, None, None]:
     """An autoscaler scales only to a value between minReplicas and maxReplicas.
 
     Without a metric, it scales only to bring the target back to one of these bounds.
     """
-    found = _scale_request(seen)
+    found = _scale_request(event)
     if found is None:
         return
     scaler, target = found
-    least, most, wanted = scaler.spec.min_replicas, scaler.spec.max_replicas, target.spec.replicas
-    if not least <= wanted <= most:
+    minimum, maximum, wanted = (
+        scaler.spec.min_replicas,
+        scaler.spec.max_replicas,
+        target.spec.replicas,
+    )
+    if not minimum <= wanted <= maximum:
         yield (
-            f"{seen.sentence()} with replicas={wanted}, outside minReplicas={least} and "
-            f"maxReplicas={most}"
+            f"{event.sentence()} with replicas={wanted}, outside minReplicas={minimum} and "
+            f"maxReplicas={maximum}"
         )
-    pods = seen.view.list(Pod, scaler.metadata.namespace)
+    pods = event.view.list(Pod, scaler.metadata.namespace)
     annotations = [*target.metadata.annotations, *scaler.metadata.annotations]
     annotations += [name for pod in pods for name in pod.metadata.annotations]
     is_measured = any(name.startswith((LOAD_PREFIX, USAGE_PREFIX)) for name in annotations)
-    if not is_measured and wanted not in (least, most):
-        yield f"{seen.sentence()} with replicas={wanted}, although no metric is available"
+    if not is_measured and wanted not in (minimum, maximum):
+        yield f"{event.sentence()} with replicas={wanted}, although no metric is available"
 
 
 @ghost(
@@ -75,7 +79,7 @@ def hpa_respects_min_and_max_replicas(nothing: None, seen: Asked) -> Generator[s
     only=Only(requests=(Update,)),
 )
 def scaled_on_other_pods(
-    found: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+    previous: bool, before: ControlPlane, event: Asked, after: ControlPlane
 ) -> bool:
     """Whether the last scaling counted other pods than the target's replicas, all of them ready.
 
@@ -83,20 +87,20 @@ def scaled_on_other_pods(
     the target before its last change. The recommendations are unknown if the autoscaler's deletion
     was observed during the sync.
     """
-    request = _scale_request(seen)
+    request = _scale_request(event)
     if request is None:
-        return found
-    (scaler, target), now = request, seen.view.now
+        return previous
+    (scaler, target), now = request, event.view.now
     stored = before.store.keys.get(store_key(target.kind, key_of(target)))
     current = scaler.status.current_replicas
-    pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
-    earlier = getattr(seen.memory.get(scaler.metadata.uid), "recommended", ())
-    cached = after.informers[scaler.kind][seen.process].objects.get(key_of(scaler))
+    pods = pods_of_scale_target(target, event.view.list(Pod, scaler.metadata.namespace))
+    earlier = getattr(event.memory.get(scaler.metadata.uid), "recommended", ())
+    cached = after.informers[scaler.kind][event.process].objects.get(key_of(scaler))
     return (
         cached is None
         or cached.obj.metadata.uid != scaler.metadata.uid
         or stored is None
-        or stored.mod_revision != getattr(seen.request, "resource_version", None)
+        or stored.mod_revision != getattr(event.request, "resource_version", None)
         or not stored.value.spec.replicas == len(pods) == current
         or any(
             is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE_SECONDS, now)
@@ -109,22 +113,23 @@ def scaled_on_other_pods(
 @history(
     "kube",
     source="kubernetes/kubernetes issues 72775 and 84142: pods of a rollout count",
+    # Anomaly L1: the autoscaler counts the surge pods of a rollout.
     anomaly="L1",
     unless=scaled_on_other_pods,
     sees=(Asked,),
     by=(HPA_CONTROLLER,),
 )
-def hpa_never_scales_up_below_target(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def hpa_never_scales_up_below_target(nothing: None, event: Asked) -> Generator[str, None, None]:
     """An autoscaler does not scale up while CPU utilization is below its target.
 
     Kubernetes multiplies the usage ratio by the number of pods, including surge pods.
     """
-    found = _scale_request(seen)
+    found = _scale_request(event)
     if found is None:
         return
     scaler, target = found
     current, wanted = scaler.status.current_replicas, target.spec.replicas
-    pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
+    pods = pods_of_scale_target(target, event.view.list(Pod, scaler.metadata.namespace))
     used, goal = cpu_utilization(target, pods), target_utilization_of(scaler)
     if (
         used is None
@@ -135,7 +140,7 @@ def hpa_never_scales_up_below_target(nothing: None, seen: Asked) -> Generator[st
         return
     if used < goal:
         yield (
-            f"{seen.sentence()}: it scales up from {current} to {wanted} replicas, although CPU "
+            f"{event.sentence()}: it scales up from {current} to {wanted} replicas, although CPU "
             f"utilization is {used}%, below the target of {goal}%"
         )
 
@@ -181,7 +186,7 @@ def _usage_ratios(scaler: HorizontalPodAutoscaler, pods: list[Pod]) -> list[floa
     by=(HPA_CONTROLLER,),
 )
 def hpa_follows_default_scaling_behavior(
-    looks: ScaleUpHistory, seen: ReconcileBegan | Asked | Answered
+    state: ScaleUpHistory, event: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, ScaleUpHistory]:
     """An autoscaler without a ``behavior`` follows the default stabilization and scale-up limits.
 
@@ -189,48 +194,52 @@ def hpa_follows_default_scaling_behavior(
     usage within 10 % of the target, or from zero replicas. One step at most doubles the replicas,
     or raises them to 4.
     """
-    if isinstance(seen, ReconcileBegan):
-        synced = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
+    if isinstance(event, ReconcileBegan):
+        synced = event.view.get(HorizontalPodAutoscaler, str(event.key))
         if synced is not None and synced.spec.behavior is not None:
             # a shorter window drops recommendations, which do not return with the default one
-            looks = evolve(looks, raised=looks.raised.discard(synced.metadata.uid))
-        return evolve(looks, memory=seen.memory) if seen.memory else ScaleUpHistory()
-    if isinstance(seen, Answered):
-        if isinstance(seen.request, Get) and seen.response.ok:
-            return evolve(looks, current=getattr(seen.response.obj.spec, "replicas", 0))
+            state = evolve(state, raised=state.raised.discard(synced.metadata.uid))
+        return evolve(state, memory=event.memory) if event.memory else ScaleUpHistory()
+    if isinstance(event, Answered):
+        if isinstance(event.request, Get) and event.response.ok:
+            return evolve(state, current=getattr(event.response.obj.spec, "replicas", 0))
         return (
-            ScaleUpHistory() if isinstance(seen.request, Update) and not seen.response.ok else looks
+            ScaleUpHistory()
+            if isinstance(event.request, Update) and not event.response.ok
+            else state
         )
-    found = _scale_request(seen)
+    found = _scale_request(event)
     if found is None or found[0].spec.behavior is not None:
-        return looks
-    (scaler, target), current, now = found, looks.current, seen.view.now
+        return state
+    (scaler, target), current, now = found, state.current, event.view.now
     uid, wanted, spec = scaler.metadata.uid, target.spec.replicas, scaler.spec
-    prefix = f"{seen.sentence()}: it scales from {current} to {wanted} replicas"
+    prefix = f"{event.sentence()}: it scales from {current} to {wanted} replicas"
     if not current and spec.min_replicas:
         yield f"{prefix}, although autoscaling is disabled for a target with 0 replicas"
     if not spec.min_replicas <= current <= spec.max_replicas:
-        return looks
+        return state
     if wanted <= current:
-        raised, at = looks.raised.get(uid, (0, now))
-        if wanted < raised and now - at < DOWNSCALE_STABILIZATION:
+        raised_to, raised_at = state.raised.get(uid, (0, now))
+        if wanted < raised_to and now - raised_at < DOWNSCALE_STABILIZATION:
             yield (
-                f"{prefix} only {now - at} s after recommending {raised}, within the "
+                f"{prefix} only {now - raised_at} s after recommending {raised_to}, within the "
                 f"{DOWNSCALE_STABILIZATION} s downscale stabilization window"
             )
-        return looks
+        return state
     if wanted > max(2 * current, 4):
         yield f"{prefix}, above the limit of {max(2 * current, 4)} for a single scale-up"
-    pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
-    shares = _usage_ratios(
+    pods = pods_of_scale_target(target, event.view.list(Pod, scaler.metadata.namespace))
+    ratios = _usage_ratios(
         scaler, [p for p in pods if p.status.phase == "Running" and not is_deleting(p)]
     )
-    known = [each for each in shares if each is not None]
-    earlier = looks.memory[uid].recommended if uid in looks.memory else ()
+    measured = [each for each in ratios if each is not None]
+    earlier = state.memory[uid].recommended if uid in state.memory else ()
+    # Otherwise an earlier recommendation, and not the current usage, may explain the scale-up.
     is_new = all(count < wanted for count, _ in earlier)
-    if known and is_new and max(known) < 1.1 and (None in shares or min(known) > 0.9):
+    # 0.9 and 1.1 bound the default tolerance of 10 %.
+    if measured and is_new and max(measured) < 1.1 and (None in ratios or min(measured) > 0.9):
         yield (
-            f"{prefix}, although the highest measured pod usage is only {max(known):.0%} of the "
+            f"{prefix}, although the highest measured pod usage is only {max(measured):.0%} of the "
             "target"
         )
-    return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks
+    return evolve(state, raised=state.raised.set(uid, (wanted, now))) if is_new else state

@@ -28,17 +28,18 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 JobCounts = FrozenMap[str, int]
+"""The number of Jobs created, by CronJob UID and scheduled time."""
 
 
-def _run_identifier(seen: ApiEvent) -> str | None:
+def _scheduled_run_id(event: ApiEvent) -> str | None:
     """Return the CronJob's UID and the scheduled time if the event creates a Job, else None."""
-    if seen.kind != Job.kind or seen.verb != "created":
+    if event.kind != Job.kind or event.verb != "created":
         return None
-    owner, at = (
-        controller_of(seen.obj),
-        seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION),
+    owner, due = (
+        controller_of(event.obj),
+        event.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION),
     )
-    return None if owner is None or at is None else f"{owner.uid} {at}"
+    return None if owner is None or due is None else f"{owner.uid} {due}"
 
 
 def _no_job_counts(plane: ControlPlane) -> JobCounts:
@@ -47,34 +48,35 @@ def _no_job_counts(plane: ControlPlane) -> JobCounts:
 
 @ghost("kube", start=_no_job_counts, sees=(ApiEvent,), of=(Job.kind,))
 def started_jobs(
-    started: JobCounts, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    started: JobCounts, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> JobCounts:
     """The number of Jobs created so far, by CronJob and scheduled time."""
-    time = _run_identifier(seen)
-    return started if time is None else started.set(time, started.get(time, 0) + 1)
+    run = _scheduled_run_id(event)
+    return started if run is None else started.set(run, started.get(run, 0) + 1)
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
 def job_was_deleted_unrecorded(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A scheduled Job is deleted while a controller may not know that it has recorded that run."""
-    if seen.kind != Job.kind or seen.verb != "deleted":
+    if event.kind != Job.kind or event.verb != "deleted":
         return False
-    at = seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
+    due = event.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
     if not any(is_watching_stream(after, name, CronJob.kind) for name in after.names):
         return False
-    if at is None:  # a user's update has dropped the annotation
-        return is_owned_by_cron_job(seen.obj) and (seen.key,)
-    key = f"{seen.obj.metadata.namespace}/{seen.obj.metadata.name.rpartition('-')[0]}"
-    shown = last_delivered(after, CRON_JOB_CONTROLLER, CronJob.kind, key)
-    is_known = (
-        shown is not None
-        and (shown.status.last_schedule_time or 0) >= (parse_time(at) or 0)
+    if due is None:  # a user's update has dropped the annotation
+        return is_owned_by_cron_job(event.obj) and (event.key,)
+    key = f"{event.obj.metadata.namespace}/{event.obj.metadata.name.rpartition('-')[0]}"
+    cached = last_delivered(after, CRON_JOB_CONTROLLER, CronJob.kind, key)
+    is_recorded = (
+        cached is not None
+        and (cached.status.last_schedule_time or 0) >= (parse_time(due) or 0)
         and not awaited_requests(after, CRON_JOB_CONTROLLER)
         and not any_api_server_lags(after)
     )
-    return not is_known and (seen.key,)
+    # Either False, or the key of the Job to exempt from the invariant.
+    return not is_recorded and (event.key,)
 
 
 @transition(
@@ -97,12 +99,12 @@ def cronjob_creates_one_job_per_scheduled_time(
     Only the Job's name prevents that until the controller sees the run in lastScheduleTime. The
     real controller therefore repeats a Job that is deleted sooner (``cronjob_controllerv2.go``).
     """
-    for seen in observed:
-        time = _run_identifier(seen)
-        if time is not None and started[time] > 1:
-            at = seen.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
+    for event in observed:
+        run = _scheduled_run_id(event)
+        if run is not None and started[run] > 1:
+            due = event.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
             yield with_subject(
-                seen.key,
-                f"{seen.sentence()}: the CronJob has now created {started[time]} Jobs for the "
-                f"scheduled time {at}; expected 1",
+                event.key,
+                f"{event.sentence()}: the CronJob has now created {started[run]} Jobs for the "
+                f"scheduled time {due}; expected 1",
             )

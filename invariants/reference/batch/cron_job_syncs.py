@@ -37,10 +37,10 @@ LOOKBACK_SECONDS = 60 * LOOKBACK_MINUTES
 
 
 def _finished_sync_and_cron_job(
-    syncs: ControllerSyncs, seen: ReconcileRan
+    syncs: ControllerSyncs, event: ReconcileRan
 ) -> Iterator[tuple[ControllerSync, CronJob]]:
     """Yield the sync that has just ended with its CronJob, if the cache has that."""
-    sync = syncs.get(seen.process)
+    sync = syncs.get(event.process)
     cron = None if sync is None else sync.view.get(CronJob, sync.key)
     if sync is not None and cron is not None:
         yield sync, cron
@@ -52,11 +52,14 @@ def _is_fatal_error(response: Response) -> bool:
 
 def _was_interrupted(sync: ControllerSync, cron: CronJob) -> bool:
     """Return whether a request failed that the rest of the sync depends on."""
-    has_created, old = False, _jobs_over_history_limit(sync, cron) if sync.answers else set[str]()
+    has_created, prunable = (
+        False,
+        _jobs_over_history_limit(sync, cron) if sync.answers else set[str](),
+    )
     for request, response in sync.calls:
         has_created |= isinstance(request, Create)
-        if isinstance(request, Delete) and request.key in old:
-            old.remove(request.key)  # a second deletion of that name is for a replacement
+        if isinstance(request, Delete) and request.key in prunable:
+            prunable.remove(request.key)  # a second deletion of that name is for a replacement
             continue
         if response.ok or response.reason == "AlreadyExists":
             continue
@@ -84,6 +87,7 @@ def _still_active_jobs(sync: ControllerSync, cron: CronJob) -> list[ObjectRefere
 
 
 def _last_schedule_time(cron: CronJob) -> int:
+    """Return lastScheduleTime, or the creation time if the CronJob has never run."""
     last = cron.status.last_schedule_time
     return cron.metadata.creation_timestamp if last is None else last
 
@@ -101,10 +105,10 @@ def _due_schedule_time(cron: CronJob, now: int) -> int | None:
     if interval := parse_every_interval(spec.schedule):
         is_due = spec.time_zone is None and now - since >= interval
         return now - (now - since) % interval if is_due else None
-    reach = fixed_interval(spec.schedule) or (
+    lookback = fixed_interval(spec.schedule) or (
         60 if now - since > LOOKBACK_SECONDS else LOOKBACK_SECONDS
     )
-    missed = list(scheduled_times(spec.schedule, spec.time_zone, max(since, now - reach), now))
+    missed = list(scheduled_times(spec.schedule, spec.time_zone, max(since, now - lookback), now))
     if not missed or (len(missed) > 1 and now - missed[-1] >= missed[1] - missed[0]):
         return None
     return missed[-1]
@@ -116,6 +120,7 @@ def _next_schedule_time(cron: CronJob, now: int) -> int | None:
     if interval := parse_every_interval(spec.schedule):
         if spec.time_zone is not None:
             return None
+        # With a starting deadline, the only bound is one full interval from now.
         is_exact = spec.starting_deadline_seconds is None
         return now + interval - (now - _last_schedule_time(cron)) % interval * is_exact
     return next(scheduled_times(spec.schedule, spec.time_zone, now, now + LOOKBACK_SECONDS), None)
@@ -129,14 +134,14 @@ def _next_schedule_time(cron: CronJob, now: int) -> int | None:
     ghosts=(syncs_in_progress,),
 )
 def cronjob_creates_due_job_and_requeues(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A CronJob creates the Job that is due, and is requeued for its next scheduled time.
 
     With concurrencyPolicy Forbid it waits for its active Jobs instead, and with Replace it first
     deletes them. After a failed request it tries again.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
+    for sync, cron in _finished_sync_and_cron_job(syncs, event):
         name, now, policy = f"CronJob {sync.key}", sync.view.now, cron.spec.concurrency_policy
         active, creates = _still_active_jobs(sync, cron), sync.calls_of(Create)
         deleted = {r.key for r, answer in sync.calls_of(Delete) if answer.ok or answer.code == 404}
@@ -144,19 +149,21 @@ def cronjob_creates_due_job_and_requeues(
             if policy == "Forbid" or f"{each.namespace}/{each.name}" not in deleted:
                 yield f"{name} with concurrencyPolicy {policy} starts a Job beside {each.name}"
         if _was_interrupted(sync, cron):
+            # Each call is a (request, response) pair.
             is_gone = sync.calls[-1][1].code == 404
-            if not is_gone and not is_requeued_within(seen, 0):
-                yield f"a request in the sync of {name} failed, but {describe_requeue(seen)}"
+            if not is_gone and not is_requeued_within(event, 0):
+                yield f"a request in the sync of {name} failed, but {describe_requeue(event)}"
             continue
         if cron.spec.suspend or is_deleting(cron):
             continue
         due = _due_schedule_time(cron, now)
+        # A Job's name ends in its scheduled time, in minutes.
         is_started = creates or any(each.name.endswith(f"-{(due or 0) // 60}") for each in active)
         if due is not None and not is_started and not (active and policy == "Forbid"):
             yield f"{name} does not start the Job for the scheduled time {format_time(due)}"
         upcoming = _next_schedule_time(cron, now)
-        if upcoming is not None and not is_requeued_within(seen, upcoming - now):
-            yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(seen)}"
+        if upcoming is not None and not is_requeued_within(event, upcoming - now):
+            yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(event)}"
 
 
 @history(
@@ -167,13 +174,13 @@ def cronjob_creates_due_job_and_requeues(
     ghosts=(syncs_in_progress,),
 )
 def cronjob_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """After a sync, a CronJob's status has exactly its running Jobs, last run and last success.
 
     An existing Job with the name of the due one counts as that run only if the CronJob owns it.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
+    for sync, cron in _finished_sync_and_cron_job(syncs, event):
         writes = [request.obj.status for request, _ in sync.calls_of(UpdateStatus)]
         if not writes and not sync.calls_of(Create) and _was_interrupted(sync, cron):
             continue
@@ -189,6 +196,8 @@ def cronjob_sync_updates_status(
         for request, _ in sync.calls_of(Create):
             if cron.spec.concurrency_policy == "Replace":
                 expected = []
+            # Look at the last response before the status updates. In anomaly T22, the controller
+            # never records a Job whose create response was lost.
             if _was_interrupted(sync, cron) and _is_fatal_error(sync.calls[-1 - len(writes)][1]):
                 continue  # the Job was not created, or the existing one not found (anomaly T22)
             answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
@@ -203,12 +212,14 @@ def cronjob_sync_updates_status(
         listed = sorted((each.name, each.uid) for each in status.active)
         if listed != sorted(expected):
             yield f"the sync of {name} leaves status.active={listed}; expected {sorted(expected)}"
-        ends = [
+        completion_times = [
             job.status.completion_time
             for job in jobs
             if find_true_condition(job.status, "Complete")
         ]
-        last_success = max(filter(None, (cron.status.last_successful_time, *ends)), default=None)
+        last_success = max(
+            filter(None, (cron.status.last_successful_time, *completion_times)), default=None
+        )
         for field, reported, time in (
             ("lastScheduleTime", status.last_schedule_time, last_run),
             ("lastSuccessfulTime", status.last_successful_time, last_success),
@@ -230,8 +241,10 @@ def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
     spec = cron.spec
     complete = [job for job in jobs if find_true_condition(job.status, "Complete")]
     failed = [job for job in jobs if find_true_condition(job.status, "Failed")]
-    old = complete[spec.successful_jobs_history_limit :] + failed[spec.failed_jobs_history_limit :]
-    return set(map(key_of, old))
+    prunable = (
+        complete[spec.successful_jobs_history_limit :] + failed[spec.failed_jobs_history_limit :]
+    )
+    return set(map(key_of, prunable))
 
 
 @history(
@@ -242,21 +255,25 @@ def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
     ghosts=(syncs_in_progress,),
 )
 def cronjob_prunes_jobs_to_history_limits(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """Every sync deletes the Jobs beyond the history limits, even of a suspended CronJob.
 
     It deletes another Job only to replace it with a new one, and never orphans a Job's pods.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        old, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
+    for sync, cron in _finished_sync_and_cron_job(syncs, event):
+        prunable, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
         deletions = {request.key: request for request, _ in sync.calls_of(Delete)}
-        for key in sorted(old - deletions.keys()):
+        for key in sorted(prunable - deletions.keys()):
             yield f"{name} keeps Job {key}, which is beyond its history limit"
         for key, request in deletions.items():
             if request.propagation not in ("Background", "Foreground"):
                 yield f"{name} deletes Job {key} without its pods"
-            if key not in old and not sync.calls_of(Create) and not _was_interrupted(sync, cron):
+            if (
+                key not in prunable
+                and not sync.calls_of(Create)
+                and not _was_interrupted(sync, cron)
+            ):
                 yield f"{name} deletes Job {key}, but starts none to replace it"
 
 
@@ -268,13 +285,13 @@ def cronjob_prunes_jobs_to_history_limits(
     ghosts=(syncs_in_progress,),
 )
 def cronjob_job_name_encodes_scheduled_time(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job's name ends in its scheduled minute, so that no second Job can exist for that time.
 
     The Job also has the annotations of its template.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
+    for sync, cron in _finished_sync_and_cron_job(syncs, event):
         for request, _ in sync.calls_of(Create):
             metadata, prefix = request.obj.metadata, f"CronJob {sync.key} creates a Job"
             due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0

@@ -41,75 +41,76 @@ from wavetank.model.interface import Action
     by=(CRON_JOB_CONTROLLER,),
 )
 def cronjob_starts_only_latest_run_within_deadline(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A CronJob creates a Job only for its most recent scheduled time, within the starting
     deadline.
 
     It creates none while it is suspended or being deleted.
     """
-    request = seen.request
+    request = event.request
     if not isinstance(request, Create) or not isinstance(request.obj, Job):
         return
-    cron, now, prefix = seen.view.get(CronJob, str(seen.key)), seen.view.now, seen.sentence()
-    at = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
-    if cron is None or at is None:
+    cron, now, prefix = event.view.get(CronJob, str(event.key)), event.view.now, event.sentence()
+    due = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+    if cron is None or due is None:
         yield f"{prefix}, but the Job has no cronjob-scheduled-timestamp annotation or no CronJob"
         return
     spec, deadline = cron.spec, cron.spec.starting_deadline_seconds
-    when, created = format_time(at), cron.metadata.creation_timestamp
+    due_text, created = format_time(due), cron.metadata.creation_timestamp
     # clients can set lastScheduleTime
-    if at > now or at <= min(created, cron.status.last_schedule_time or created):
+    if due > now or due <= min(created, cron.status.last_schedule_time or created):
         yield (
-            f"{prefix} at {format_time(now)}, but its scheduled time {when} is in the future, or "
+            f"{prefix} at {format_time(now)}, but its "
+            f"scheduled time {due_text} is in the future, or "
             "not after the CronJob's creation or last run"
         )
-    if deadline is not None and at + deadline <= now:
+    if deadline is not None and due + deadline <= now:
         yield (
             f"{prefix} at {format_time(now)}, but startingDeadlineSeconds={deadline} has passed "
-            f"since its scheduled time {when}"
+            f"since its scheduled time {due_text}"
         )
     if spec.suspend or is_deleting(cron):
         yield f"{prefix}, although the CronJob is suspended or being deleted"
-    is_due = is_scheduled_at(spec.schedule, spec.time_zone, at)
+    is_on_schedule = is_scheduled_at(spec.schedule, spec.time_zone, due)
     later = (
-        latest_scheduled_time(spec.schedule, spec.time_zone, at, now)
-        if is_due is not None
+        latest_scheduled_time(spec.schedule, spec.time_zone, due, now)
+        if is_on_schedule is not None
         else None
     )
-    if is_due is False or later is not None:
-        instead = (
+    if is_on_schedule is False or later is not None:
+        problem = (
             "does not include that time"
             if later is None
             else f"has the more recent time {format_time(later)}"
         )
-        yield f"{prefix} for {when}, but schedule {spec.schedule!r} {instead}"
+        yield f"{prefix} for {due_text}, but schedule {spec.schedule!r} {problem}"
 
 
 @history(
     "kube", source=f"{CRON_JOB_DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
 def cronjob_forbid_prevents_concurrent_jobs(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """With concurrencyPolicy Forbid, no Job is created while one in status.active is unfinished.
 
     The controller does not know of a Job that the cached status does not list yet.
     """
-    if seen.process != CRON_JOB_CONTROLLER or not isinstance(seen.request, Create):
+    if event.process != CRON_JOB_CONTROLLER or not isinstance(event.request, Create):
         return
-    cron = seen.view.get(CronJob, str(seen.key))
+    cron = event.view.get(CronJob, str(event.key))
     if cron is None or cron.spec.concurrency_policy != "Forbid":
         return
     active = {each.uid for each in cron.status.active}
-    for job in seen.view.managed_by(Job, cron.metadata.uid):
+    for job in event.view.managed_by(Job, cron.metadata.uid):
         if job.metadata.uid not in active:
             continue
         if not find_true_condition(job.status, "Complete") and not find_true_condition(
             job.status, "Failed"
         ):
             yield (
-                f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
+                f"{event.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
                 "is still running"
             )
 
@@ -122,27 +123,30 @@ def cronjob_forbid_prevents_concurrent_jobs(
     by=(CRON_JOB_CONTROLLER,),
 )
 def cronjob_replace_deletes_running_jobs_first(
-    gone: tuple[str, ...], seen: ReconcileBegan | Asked | Answered
+    gone: tuple[str, ...], event: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, tuple[str, ...]]:
     """With concurrencyPolicy Replace, running Jobs are deleted before the next one is created.
 
     A cached Job needs no deletion if a live read shows that it is gone.
     """
-    if isinstance(seen, ReconcileBegan):
+    if isinstance(event, ReconcileBegan):
+        # The monitor's state is the keys of the Jobs that this sync has deleted or found missing.
         return ()
-    request = seen.request
-    if isinstance(seen, Answered):
+    request = event.request
+    if isinstance(event, Answered):
         return (
-            (*gone, request.key) if isinstance(request, Get) and seen.response.code == 404 else gone
+            (*gone, request.key)
+            if isinstance(request, Get) and event.response.code == 404
+            else gone
         )
     if isinstance(request, Delete):
         return (*gone, request.key)
-    cron = seen.view.get(CronJob, str(seen.key))
+    cron = event.view.get(CronJob, str(event.key))
     if not isinstance(request, Create) or cron is None:
         return gone
     if cron.spec.concurrency_policy == "Replace":
         for each in cron.status.active:
-            job = seen.view.get(Job, f"{each.namespace}/{each.name}")
+            job = event.view.get(Job, f"{each.namespace}/{each.name}")
             if (
                 job is None
                 or not is_controlled_by(job, cron)
@@ -154,7 +158,7 @@ def cronjob_replace_deletes_running_jobs_first(
                 job.status, "Failed"
             ):
                 yield (
-                    f"{seen.sentence()} without first deleting the running Job {each.name}, "
+                    f"{event.sentence()} without first deleting the running Job {each.name}, "
                     "although concurrencyPolicy is Replace"
                 )
     return gone
@@ -162,40 +166,40 @@ def cronjob_replace_deletes_running_jobs_first(
 
 @history("kube", source=f"{CRON_JOB_DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
 def cronjob_status_active_lists_running_jobs(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A CronJob's status.active keeps its running Jobs and drops finished ones.
 
     lastSuccessfulTime covers the latest success.
     """
-    request = seen.request
+    request = event.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, CronJob):
         return
-    cron, cached = request.obj, seen.view.get(CronJob, str(seen.key))
+    cron, cached = request.obj, event.view.get(CronJob, str(event.key))
     if cached is None:
         return
-    jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
+    jobs = {job.metadata.uid: job for job in event.view.managed_by(Job, cron.metadata.uid)}
     for each in cron.status.active:
         job = jobs.get(each.uid)
         if job is not None and (
             find_true_condition(job.status, "Complete") or find_true_condition(job.status, "Failed")
         ):
-            yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
+            yield f"{event.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
     for each in cached.status.active:
         job = jobs.get(each.uid)
-        is_over = (
+        has_ended = (
             job is None
             or find_true_condition(job.status, "Complete")
             or find_true_condition(job.status, "Failed")
         )
-        if not is_over and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
-            yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
-    ends = [job.status.completion_time or 0 for job in jobs.values()]
-    if max(ends, default=0) > (cron.status.last_successful_time or 0):
+        if not has_ended and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
+            yield f"{event.sentence()}: status.active drops Job {each.name}, which is still running"
+    completion_times = [job.status.completion_time or 0 for job in jobs.values()]
+    if max(completion_times, default=0) > (cron.status.last_successful_time or 0):
         yield (
-            f"{seen.sentence()}: status.lastSuccessfulTime does not reflect the Job that "
-            f"completed at {format_time(max(ends))}"
+            f"{event.sentence()}: status.lastSuccessfulTime does not reflect the Job that "
+            f"completed at {format_time(max(completion_times))}"
         )
 
 
@@ -203,17 +207,17 @@ def cronjob_status_active_lists_running_jobs(
     "kube", source=f"{CRON_JOB_DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
 def cronjob_prunes_only_oldest_finished_jobs(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
 
     It deletes a running Job only under concurrencyPolicy Replace. That policy deletes by the names
     in status.active, whichever Jobs have those names now (``syncCronJob``).
     """
-    request = seen.request
+    request = event.request
     if not isinstance(request, Delete) or request.kind != Job.kind:
         return
-    cron, job = seen.view.get(CronJob, str(seen.key)), seen.view.get(Job, request.key)
+    cron, job = event.view.get(CronJob, str(event.key)), event.view.get(Job, request.key)
     if cron is None or job is None:
         return
     owner = controller_of(job)
@@ -224,22 +228,22 @@ def cronjob_prunes_only_oldest_finished_jobs(
     ):
         return
     if owner is None or owner.uid != cron.metadata.uid:
-        yield f"{seen.sentence()}, but the CronJob does not own that Job"
-    for type in ("Complete", "Failed"):
-        if find_true_condition(job.status, type):
-            jobs = seen.view.managed_by(Job, cron.metadata.uid)
-            same_outcome = [each for each in jobs if find_true_condition(each.status, type)]
+        yield f"{event.sentence()}, but the CronJob does not own that Job"
+    for outcome in ("Complete", "Failed"):
+        if find_true_condition(job.status, outcome):
+            jobs = event.view.managed_by(Job, cron.metadata.uid)
+            same_outcome = [each for each in jobs if find_true_condition(each.status, outcome)]
             younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
-            if len(younger) <= history_limit_of(cron, type):
+            if len(younger) <= history_limit_of(cron, outcome):
                 yield (
-                    f"{seen.sentence()}, although it is within the history limit of "
-                    f"{history_limit_of(cron, type)} ({type} Jobs at least as recent: "
+                    f"{event.sentence()}, although it is within the history limit of "
+                    f"{history_limit_of(cron, outcome)} ({outcome} Jobs at least as recent: "
                     f"{len(younger)})"
                 )
             return
     if cron.spec.concurrency_policy != "Replace":
         yield (
-            f"{seen.sentence()}, although the Job is still running and concurrencyPolicy is not "
+            f"{event.sentence()}, although the Job is still running and concurrencyPolicy is not "
             "Replace"
         )
 
@@ -250,16 +254,17 @@ def _start_time(job: Job) -> int:
 
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("created",)))
 def job_started_within_its_deadline(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Job is created by a user, or before the starting deadline that the controller saw."""
-    due, owner = scheduled_time_of(seen), controller_of(seen.obj)
+    due, owner = scheduled_time_of(event), controller_of(event.obj)
     if due is None or owner is None:
         return False
-    view = cache_view_of_writer(before, seen) if seen.by.startswith(CRON_JOB_CONTROLLER) else None
-    cron = view.get(CronJob, f"{seen.obj.metadata.namespace}/{owner.name}") if view else None
+    view = cache_view_of_writer(before, event) if event.by.startswith(CRON_JOB_CONTROLLER) else None
+    cron = view.get(CronJob, f"{event.obj.metadata.namespace}/{owner.name}") if view else None
     deadline = None if cron is None else cron.spec.starting_deadline_seconds
-    return (view is None or deadline is None or view.now - due <= deadline) and (seen.uid,)
+    # Either False, or the UID of the Job to exempt from the invariant.
+    return (view is None or deadline is None or view.now - due <= deadline) and (event.uid,)
 
 
 @transition(
@@ -268,6 +273,7 @@ def job_started_within_its_deadline(
     sees=(ApiEvent,),
     of=(Job.kind,),
     only=Only(verbs=("created",)),
+    # Anomaly T8: the blocked run starts off schedule, as soon as the previous Job ends.
     anomaly="T8",
     unless=job_started_within_its_deadline,
 )
@@ -279,18 +285,18 @@ def cronjob_forbid_skips_overlapped_run(
 
     Kubernetes does not promise this: it delays the run until its starting deadline.
     """
-    for seen in observed:
-        due = scheduled_time_of(seen)
+    for event in observed:
+        due = scheduled_time_of(event)
         cron = next(
-            (c for c in before.objects(CronJob.kind) if is_controlled_by(seen.obj, c)), None
+            (c for c in before.objects(CronJob.kind) if is_controlled_by(event.obj, c)), None
         )
         if due is None or cron is None or cron.spec.concurrency_policy != "Forbid":
             continue
         for job in before.objects(Job.kind):
             if is_controlled_by(job, cron) and (job.status.completion_time or 0) > due:
                 yield with_subject(
-                    seen.uid,
-                    f"{seen.sentence()}, {seen.at - due} s late; with concurrencyPolicy Forbid "
+                    event.uid,
+                    f"{event.sentence()}, {event.at - due} s late; with concurrencyPolicy Forbid "
                     f"this run should be skipped, because Job {key_of(job)} was still running at "
                     "the scheduled time",
                 )

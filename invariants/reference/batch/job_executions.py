@@ -49,10 +49,10 @@ def _activity_fields(pod: Pod | None) -> object:
     return pod.metadata.uid, _job_uid(pod), pod.metadata.labels, is_terminal(pod), is_deleting(pod)
 
 
-def _may_run_concurrently(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
+def _may_run_concurrently(before: ControlPlane, event: ApiEvent, uid: str) -> bool:
     """Return whether the pod that joins a Job in this write may run beside one of its others."""
-    is_created = seen.verb == "created" and seen.by.startswith(JOB_CONTROLLER)
-    view = cache_view_of_writer(before, seen) if is_created else None
+    is_created = event.verb == "created" and event.by.startswith(JOB_CONTROLLER)
+    view = cache_view_of_writer(before, event) if is_created else None
     job = view and next((each for each in view.list(Job) if each.metadata.uid == uid), None)
     if view is None or not job or job.spec.completions != 1:
         return True
@@ -72,23 +72,24 @@ def _may_run_concurrently(before: ControlPlane, seen: ApiEvent, uid: str) -> boo
     only=Only(where=is_not_a_replica_set_pod_write),
 )
 def job_pod_may_be_replaced_early(
-    before: ControlPlane, seen: ApiEvent | PodStarted | PodRejected, after: ControlPlane
+    before: ControlPlane, event: ApiEvent | PodStarted | PodRejected, after: ControlPlane
 ) -> TriggerResult:
     """A Job adopts a pod, or creates one beside a terminating pod or from a stale cache; or a pod's
     terminal phase does not mean that it has stopped for good.
     """
-    if not isinstance(seen, ApiEvent):
-        pod = after.object(Pod.kind, seen.pod)
+    # Each result is either False, or the UID of the Job to exempt from the invariant.
+    if not isinstance(event, ApiEvent):
+        pod = after.object(Pod.kind, event.pod)
         uid = _job_uid(pod)
-        return bool(uid) and (isinstance(seen, PodRejected) or is_terminal(pod)) and (uid,)
-    uid = _job_uid(seen.obj)
+        return bool(uid) and (isinstance(event, PodRejected) or is_terminal(pod)) and (uid,)
+    uid = _job_uid(event.obj)
     if not uid:
         return False
-    if uid != _job_uid(seen.before):
-        return _may_run_concurrently(before, seen, uid) and (uid,)
-    was_over, is_over = is_terminal(seen.before), is_terminal(seen.obj)
-    is_confirmed = is_over and seen.by.startswith(KUBELET_PREFIX)
-    return was_over != is_over and not is_confirmed and (uid,)
+    if uid != _job_uid(event.before):
+        return _may_run_concurrently(before, event, uid) and (uid,)
+    was_finished, is_finished = is_terminal(event.before), is_terminal(event.obj)
+    ended_by_kubelet = is_finished and event.by.startswith(KUBELET_PREFIX)
+    return was_finished != is_finished and not ended_by_kubelet and (uid,)
 
 
 def _is_running_on(machine: Machine, pod: Pod) -> bool:
@@ -102,6 +103,7 @@ def _is_running_on(machine: Machine, pod: Pod) -> bool:
     "kube",
     source="kubernetes/kubernetes issue 120790",
     sees=(PodStarted,),
+    # Anomaly T4: a pod on a partitioned node is replaced, but keeps running.
     anomaly="T4",
     unless=job_pod_may_be_replaced_early,
 )
@@ -109,15 +111,15 @@ def job_with_one_completion_never_runs_concurrently(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodStarted, ...]
 ) -> Iterator[str]:
     """The pods of a Job with one completion never run on two nodes at the same time."""
-    started = {_job_uid(after.object(Pod.kind, seen.pod)) for seen in observed} - {""}
+    started = {_job_uid(after.object(Pod.kind, event.pod)) for event in observed} - {""}
     for job in after.objects(Job.kind) if started else ():
         if job.metadata.uid not in started or job.spec.completions != 1:
             continue
         pods = _pods_of_job(after, job.metadata.uid)
         nodes = [
             name
-            for name, each in after.machines.items()
-            if any(_is_running_on(each, p) for p in pods)
+            for name, machine in after.machines.items()
+            if any(_is_running_on(machine, p) for p in pods)
         ]
         if len(nodes) > 1:
             yield with_subject(

@@ -59,31 +59,33 @@ INDEX_ENV_VARIABLE = "JOB_COMPLETION_INDEX"
     ghosts=(syncs_in_progress,),
 )
 def job_respects_parallelism_and_completions(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job creates no pod beyond its parallelism or its remaining completions.
 
     It creates none for an index that has finished or has a pod, and none once its outcome is
     decided. With podReplacementPolicy Failed, a terminating pod still holds its place.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None or not sync.created:
         return
+    # The vacancies are the indexes that need a pod. A pod without an index has -1.
     for index in Counter(map(completion_index, sync.created)) - Counter(sync.vacancies):
-        what = format_count(len(sync.created), "pod") if index < 0 else f"a pod for index {index}"
+        excess = format_count(len(sync.created), "pod") if index < 0 else f"a pod for index {index}"
         yield (
-            f"{sync.name} creates {what}, but has room for {len(sync.vacancies)} "
+            f"{sync.name} creates {excess}, but has room for {len(sync.vacancies)} "
             f"(active={len(sync.active)}, terminating={len(sync.terminating)}, "
             f"succeeded={sync.succeeded}, failed={sync.failed})"
         )
 
 
 def _progress_rank(pod: Pod) -> tuple[bool, bool, bool]:
+    """Rank a pod by how far it has started: scheduled, then running, then ready."""
     return bool(pod.spec.node_name), pod.status.phase == "Running", is_ready(pod)
 
 
 def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
-    """Check that the pods that stay have their own indexes, and have come furthest."""
+    """Check that the remaining pods have valid, unique indexes and are furthest along."""
     staying = [pod for pod in sync.active if pod not in victims]
     indexes = [completion_index(pod) for pod in staying]
     is_indexed = sync.job.spec.is_indexed
@@ -107,20 +109,21 @@ def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_deletes_exactly_surplus_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job deletes exactly the active pods that it has no use for, the least advanced first.
 
     Once its outcome is decided, it deletes all of them. Otherwise it first removes the tracking
     finalizer, so that a pod deleted by suspension or scaling does not count as failed.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None or not (sync.active or sync.deleted):
         return
     for key in sorted(sync.deleted.keys() - map(key_of, sync.active)):
         yield f"{sync.name} deletes pod {key}, which is not one of its active pods"
     touched = {*sync.deleted, *(sync.untracked if sync.may_resize else ())}
     victims = [pod for pod in sync.active if key_of(pod) in touched]
+    # A sync that may not resize the Job deletes no surplus pod.
     expected = len(sync.active) if sync.must_stop else sync.surplus * sync.may_resize
     if len(victims) != expected:
         yield (
@@ -148,17 +151,17 @@ def job_deletes_exactly_surplus_pods(
     ghosts=(syncs_in_progress,),
 )
 def job_sync_updates_pod_counts(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """Every sync leaves current counts of the active, ready and terminating pods in the status.
 
     After a failed request, the counts may be those from before the sync, but never assume that the
     request took effect. The key is then requeued.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return
-    if sync.errors and seen.requeue_after is None:
+    if sync.errors and event.requeue_after is None:
         yield f"a request in the sync of {sync.name} failed, but it is not requeued"
     created = sum(response.ok for request, response in sync.calls if isinstance(request, Create))
     staying = [pod for pod in sync.active if not is_ok_or_not_found(sync.deleted.get(key_of(pod)))]
@@ -176,7 +179,7 @@ def job_sync_updates_pod_counts(
             yield f"the sync of {sync.name} leaves status.{field}={reported}; expected {after}"
 
 
-def _check_completion_index(sync: JobSync, pod: Pod) -> Iterator[str]:
+def _missing_indexed_pod_fields(sync: JobSync, pod: Pod) -> Iterator[str]:
     """Yield what the pod of an Indexed Job lacks."""
     job, index = sync.job, completion_index(pod)
     if pod.metadata.labels.get(COMPLETION_INDEX_ANNOTATION) != str(index):
@@ -190,6 +193,7 @@ def _check_completion_index(sync: JobSync, pod: Pod) -> Iterator[str]:
             yield f"exactly one variable {INDEX_ENV_VARIABLE} in container {container.name}"
     if job.spec.backoff_limit_per_index is None:
         return
+    # The index's failures so far, as [counted, ignored].
     previous, expected = sync.last_failure_of(index), [0, 0]
     if previous is not None:
         expected = earlier_index_failures(previous)
@@ -209,14 +213,14 @@ def _check_completion_index(sync: JobSync, pod: Pod) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_pod_metadata_matches_template(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A new Job pod has the annotations and finalizers of its template.
 
     In an Indexed Job, it also has its index in a label, its hostname and an environment variable,
     and the failure counts of its index in annotations.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return
     for pod in sync.created:
@@ -228,7 +232,7 @@ def job_pod_metadata_matches_template(
             f"the finalizer {f}" for f in template.finalizers if f not in metadata.finalizers
         ]
         if sync.job.spec.is_indexed:
-            lacking += _check_completion_index(sync, pod)
+            lacking += _missing_indexed_pod_fields(sync, pod)
         for each in lacking:
             yield f"{sync.name} creates a pod without {each}"
 
@@ -246,22 +250,22 @@ FinishedJobs = frozenset[tuple[str, str]]
     ghosts=(syncs_in_progress,),
 )
 def job_not_resynced_after_finishing(
-    finished: FinishedJobs, seen: ReconcileRan, syncs: ControllerSyncs
+    finished: FinishedJobs, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FinishedJobs]:
     """A controller that has marked a Job finished leaves it alone, even if its cache is stale.
 
     After a restart, it knows only what its cache shows.
     """
-    sync = syncs.get(seen.process)
+    sync = syncs.get(event.process)
     job = None if sync is None else sync.view.get(Job, sync.key)
     if sync is None or job is None:
         return finished
-    entry = seen.process, job.metadata.uid
+    entry = event.process, job.metadata.uid
     if entry in finished:
         if job.metadata.uid not in sync.memory or terminal_condition(job.status):
             finished -= {entry}
         elif any(isinstance(request, Create | UpdateStatus) for request, _ in sync.calls):
-            yield f"{seen.process} works on Job {sync.key}, which it has already marked finished"
+            yield f"{event.process} works on Job {sync.key}, which it has already marked finished"
     for request, response in sync.calls_of(UpdateStatus):
         if response.ok and terminal_condition(request.obj.status):
             finished |= {entry}
@@ -278,54 +282,55 @@ def job_not_resynced_after_finishing(
     needs=runs_controllers(JOB_CONTROLLER),
 )
 def job_creates_no_surplus_despite_cache_lag(
-    hidden: FrozenMap[str, str], seen: ReconcileBegan | Asked | Answered | ApiEvent
+    uncached: FrozenMap[str, str], event: ReconcileBegan | Asked | Answered | ApiEvent
 ) -> Generator[str, None, FrozenMap[str, str]]:
     """A Job creates no pod beyond its parallelism, counting created pods not yet in its cache.
 
     The controller cannot know that count after a crash or a failed create request. It also stops
     waiting after five minutes.
     """
-    if isinstance(seen, ApiEvent):
-        if seen.kind != Pod.kind or seen.by != JOB_CONTROLLER or seen.verb == "deleted":
-            return hidden.discard(seen.key) if seen.verb == "deleted" else hidden
-        owner = controller_of(seen.obj)
-        is_created = seen.verb == "created" and owner is not None
-        return hidden.set(seen.key, owner.uid) if is_created and owner is not None else hidden
-    if seen.process != JOB_CONTROLLER:
-        return hidden
-    if isinstance(seen, Answered):
-        return hidden if seen.response.ok else FrozenMap()
-    if not seen.memory:
+    # The monitor's state maps the key of each created pod that is not yet cached to its Job's UID.
+    if isinstance(event, ApiEvent):
+        if event.kind != Pod.kind or event.by != JOB_CONTROLLER or event.verb == "deleted":
+            return uncached.discard(event.key) if event.verb == "deleted" else uncached
+        owner = controller_of(event.obj)
+        is_created = event.verb == "created" and owner is not None
+        return uncached.set(event.key, owner.uid) if is_created and owner is not None else uncached
+    if event.process != JOB_CONTROLLER:
+        return uncached
+    if isinstance(event, Answered):
+        return uncached if event.response.ok else FrozenMap()
+    if not event.memory:
         return FrozenMap()
-    job = seen.view.get(Job, str(seen.key))
+    job = event.view.get(Job, str(event.key))
     if job is None:
-        return hidden
+        return uncached
     uid = job.metadata.uid
-    expected = seen.memory.get(uid)
-    waited = 0 if expected is None else seen.view.now - expected.since
+    expectations = event.memory.get(uid)
+    waited = 0 if expectations is None else event.view.now - expectations.since
     if waited > EXPECTATIONS_TIMEOUT:
         return FrozenMap()
-    hidden = FrozenMap(
-        {key: job_uid for key, job_uid in hidden.items() if seen.view.get(Pod, key) is None}
+    uncached = FrozenMap(
+        {key: job_uid for key, job_uid in uncached.items() if event.view.get(Pod, key) is None}
     )
-    if isinstance(seen, Asked) and isinstance(seen.request, Create):
-        ended = ("Succeeded", "Failed")
+    if isinstance(event, Asked) and isinstance(event.request, Create):
+        terminal_phases = ("Succeeded", "Failed")
         running = [
             p
-            for p in selected_dependents(seen.view, job, Pod)
-            if p.status.phase not in ended and not is_deleting(p)
+            for p in selected_dependents(event.view, job, Pod)
+            if p.status.phase not in terminal_phases and not is_deleting(p)
         ]
-        unseen = sum(job_uid == uid for job_uid in hidden.values())
-        most = 1 if job.spec.parallelism is None else job.spec.parallelism
-        if len(running) + unseen >= most:
+        pending = sum(job_uid == uid for job_uid in uncached.values())
+        limit = 1 if job.spec.parallelism is None else job.spec.parallelism
+        if len(running) + pending >= limit:
             # a late event explains only an excess that the cache does not show
             yield with_subject(
-                uid if len(running) < most else None,
-                f"{seen.sentence()}, exceeding parallelism={most}: its cache shows "
-                f"{format_count(len(running), 'active pod')}, and it has created {unseen} more "
+                uid if len(running) < limit else None,
+                f"{event.sentence()}, exceeding parallelism={limit}: its cache shows "
+                f"{format_count(len(running), 'active pod')}, and it has created {pending} more "
                 "that the cache does not show yet",
             )
-    return hidden
+    return uncached
 
 
 @history(
@@ -335,18 +340,18 @@ def job_creates_no_surplus_despite_cache_lag(
     by=("job-controller",),
 )
 def job_pod_has_tracking_finalizer_and_free_index(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A new Job pod has the tracking finalizer and, if indexed, an index that is not done or in
     use.
 
     No pod is created for a Job that is suspended or being deleted.
     """
-    found = created_dependent(seen)
+    found = created_dependent(event)
     if found is None or not isinstance(found[0], Job):
         return
     job, pod = found
-    prefix, spec = seen.sentence(), job.spec
+    prefix, spec = event.sentence(), job.spec
     if JOB_TRACKING_FINALIZER not in pod.metadata.finalizers:
         yield (
             f"{prefix} without the finalizer {JOB_TRACKING_FINALIZER}, so the pod may never be "
@@ -368,12 +373,12 @@ def job_pod_has_tracking_finalizer_and_free_index(
     if pod.metadata.generate_name != f"{job.metadata.name}-{index}-":
         yield f"{prefix}, but the pod's generateName does not contain its completion index {index}"
     is_done = int(index) in parse_indexes(job.status.completed_indexes)
-    for other in selected_dependents(seen.view, job, Pod):
+    for other in selected_dependents(event.view, job, Pod):
         if other.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION) != index:
             continue
         phase = other.status.phase
-        was_given_up = JOB_TRACKING_FINALIZER not in other.metadata.finalizers and not is_done
-        if (phase == "Succeeded" and not was_given_up) or (
+        is_discarded = JOB_TRACKING_FINALIZER not in other.metadata.finalizers and not is_done
+        if (phase == "Succeeded" and not is_discarded) or (
             phase not in TERMINAL_PHASES and not is_deleting(other)
         ):
             yield (

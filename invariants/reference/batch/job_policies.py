@@ -67,14 +67,14 @@ def _applicable_outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     ghosts=(syncs_in_progress,),
 )
 def job_ends_exactly_when_policy_requires(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
 
     The controller defers this to the next sync if it could not delete a pod or has unfulfilled
     expectations (``syncJob``). It requeues the Job in time for its deadline.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return
     outcomes = _applicable_outcomes(sync)
@@ -85,13 +85,14 @@ def job_ends_exactly_when_policy_requires(
         prefix = f"{sync.name} gets the condition {each.type} with reason {each.reason}"
         if (each.type, each.reason) not in outcomes:
             yield f"{prefix}, but that reason does not apply"
+        # A sync concludes if it must report the outcome and count all remaining pods.
         elif not sync.concludes and interim_condition(sync.job.status) is None:
             yield f"{prefix} while it may have pods that it has not deleted"
     for (type, reason), why in outcomes.items() if sync.concludes and not reported else ():
         yield f"{sync.name} keeps running, but should get {type} with reason {reason}: {why}"
-    left = sync.seconds_to_deadline
-    if not outcomes and left is not None and not is_requeued_within(seen, left):
-        yield f"{sync.name} reaches its deadline in {left} s, but {describe_requeue(seen)}"
+    time_left = sync.seconds_to_deadline
+    if not outcomes and time_left is not None and not is_requeued_within(event, time_left):
+        yield f"{sync.name} reaches its deadline in {time_left} s, but {describe_requeue(event)}"
 
 
 @history(
@@ -102,23 +103,23 @@ def job_ends_exactly_when_policy_requires(
     ghosts=(syncs_in_progress,),
 )
 def job_finishes_once_all_pods_terminated(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job becomes Complete or Failed exactly when all its pods have terminated and are counted.
 
     That condition has the reason of the SuccessCriteriaMet or FailureTarget condition before it.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None or len(sync.tracked) > MAX_PODS_PER_SYNC:
         return
     status, uncounted = sync.status, uncounted_pods(sync.status)
     interim, terminal = interim_condition(status), terminal_condition(status)
-    is_open = sync.active or sync.terminating or uncounted.succeeded or uncounted.failed
-    is_due = sync.concludes and not is_open and not sync.errors - {UpdateStatus}
+    has_pods_left = sync.active or sync.terminating or uncounted.succeeded or uncounted.failed
+    may_finish = sync.concludes and not has_pods_left and not sync.errors - {UpdateStatus}
     if terminal is None:
-        if is_due and not sync.errors:
+        if may_finish and not sync.errors:
             yield f"{sync.name} is not marked finished, although all its pods are counted"
-    elif not is_due:
+    elif not may_finish:
         yield f"{sync.name} is marked {terminal.type} before all its pods are stopped and counted"
     elif interim is None or (
         (TERMINAL_CONDITION_TYPES[interim.type], interim.reason) != (terminal.type, terminal.reason)
@@ -136,24 +137,24 @@ def job_finishes_once_all_pods_terminated(
     ghosts=(syncs_in_progress,),
 )
 def job_suspension_updates_condition_and_start_time(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Suspended condition follows the spec, and startTime is the last start or resumption.
 
     The condition changes only in a sync that also deletes or creates the pods.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return
     job, status = sync.job, sync.status
-    was, is_suspended = (
+    was_suspended, is_suspended = (
         find_true_condition(s, "Suspended") is not None for s in (job.status, status)
     )
-    expected = job.spec.suspend if sync.may_resize and not sync.concludes else was
+    expected = job.spec.suspend if sync.may_resize and not sync.concludes else was_suspended
     if is_suspended != expected:
         yield f"the sync of {sync.name} leaves Suspended={is_suspended}; expected {expected}"
     start = job.status.start_time
-    if (was and not is_suspended) or (start is None and not job.spec.suspend):
+    if (was_suspended and not is_suspended) or (start is None and not job.spec.suspend):
         start = sync.now
     if status.start_time != start:
         yield f"the sync of {sync.name} leaves startTime={status.start_time}; expected {start}"
@@ -191,32 +192,33 @@ def _has_recorded_failures(sync: JobSync) -> bool:
 
 
 def _remaining_backoffs(
-    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+    streaks: FailureStreaks, event: ReconcileRan, syncs: ControllerSyncs
 ) -> tuple[dict[int, int], FailureStreaks]:
     """Return the seconds of backoff left for each vacancy of the sync, and the updated streaks.
 
     A controller keeps the streaks in memory, and adds to one when it has written the status.
     """
-    record = syncs.get(seen.process)
-    job = None if record is None else record.view.get(Job, record.key)
-    if record is None or job is None:
+    raw_sync = syncs.get(event.process)
+    job = None if raw_sync is None else raw_sync.view.get(Job, raw_sync.key)
+    if raw_sync is None or job is None:
         return {}, streaks
-    entry, known = (seen.process, job.metadata.uid), record.memory.get(job.metadata.uid)
-    if known is None or terminal_condition(job.status):
+    entry, memory = (event.process, job.metadata.uid), raw_sync.memory.get(job.metadata.uid)
+    if memory is None or terminal_condition(job.status):
         streaks = streaks.discard(entry)
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return {}, streaks
     # the failures during the warm-up were not observed
-    initial = getattr(known, "failures", 0), getattr(known, "last_failure", None) or 0
-    before = streaks.get(entry, initial)
-    streak, waits = _extend_failure_streak(before, sync), {}
+    initial = getattr(memory, "failures", 0), getattr(memory, "last_failure", None) or 0
+    old_streak = streaks.get(entry, initial)
+    streak, waits = _extend_failure_streak(old_streak, sync), {}
+    # A vacancy is an index that needs a pod, or -1 if the Job is not Indexed.
     for index in set(sync.vacancies):
-        failures, last = streak if job.spec.backoff_limit_per_index is None else (0, 0)
+        failures, failed_at = streak if job.spec.backoff_limit_per_index is None else (0, 0)
         if pod := sync.last_failure_of(index):
-            failures, last = sum(earlier_index_failures(pod)) + 1, finish_time(pod)
-        waits[index] = max(0, last + backoff_seconds(failures) - sync.now) if failures else 0
-    return waits, streaks.set(entry, streak if _has_recorded_failures(sync) else before)
+            failures, failed_at = sum(earlier_index_failures(pod)) + 1, finish_time(pod)
+        waits[index] = max(0, failed_at + backoff_seconds(failures) - sync.now) if failures else 0
+    return waits, streaks.set(entry, streak if _has_recorded_failures(sync) else old_streak)
 
 
 def _describe_pod(index: int) -> str:
@@ -235,18 +237,20 @@ BACKOFF_DOCS = f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index
     ghosts=(syncs_in_progress,),
 )
 def job_replaces_failed_pods_with_backoff(
-    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+    streaks: FailureStreaks, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FailureStreaks]:
     """A Job waits 10 s before it replaces a failed pod, and twice as long after each next failure.
 
     A success or a restart of the controller resets the delay. With backoffLimitPerIndex, each index
     has its own.
     """
-    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
-    if sync := finished_job_sync(syncs, seen):
+    waits, streaks = _remaining_backoffs(streaks, event, syncs)
+    if sync := finished_job_sync(syncs, event):
         for index in sorted(set(map(completion_index, sync.created))):
-            if left := waits.get(index):
-                yield f"{sync.name} creates {_describe_pod(index)} with {left} s of backoff left"
+            if time_left := waits.get(index):
+                yield (
+                    f"{sync.name} creates {_describe_pod(index)} with {time_left} s of backoff left"
+                )
     return streaks
 
 
@@ -259,11 +263,11 @@ def job_replaces_failed_pods_with_backoff(
     ghosts=(syncs_in_progress,),
 )
 def job_creates_missing_pods_after_backoff(
-    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+    streaks: FailureStreaks, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FailureStreaks]:
     """A Job creates every missing pod whose backoff is over, or is requeued until one is."""
-    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
-    sync = finished_job_sync(syncs, seen)
+    waits, streaks = _remaining_backoffs(streaks, event, syncs)
+    sync = finished_job_sync(syncs, event)
     if sync is None or not waits or Create in sync.errors:
         return streaks
     due = Counter(index for index in sync.vacancies if not waits[index])
@@ -272,6 +276,6 @@ def job_creates_missing_pods_after_backoff(
             f"{sync.name} does not create {_describe_pod(index)}, although no backoff is left and "
             f"only {len(sync.active) + len(sync.created)} of {sync.wanted} are active"
         )
-    if not due and not is_requeued_within(seen, left := min(waits.values())):
-        yield f"the backoff of {sync.name} ends in {left} s, but {describe_requeue(seen)}"
+    if not due and not is_requeued_within(event, time_left := min(waits.values())):
+        yield f"the backoff of {sync.name} ends in {time_left} s, but {describe_requeue(event)}"
     return streaks

@@ -63,11 +63,12 @@ def _initial_finished_pods(plane: ControlPlane) -> FinishedPods:
     failed: set[tuple[str, str]] = set()
     for job in plane.objects(Job.kind):
         for pods, count in zip((succeeded, failed), reported_counts(job.status), strict=True):
+            # These pods may be gone, so each gets a made-up identifier.
             pods.update((job.metadata.uid, f"at first {number}") for number in range(count))
     for pod in plane.objects(Pod.kind):
         owner, phase = controller_of(pod), pod.status.phase
-        is_over = phase in ("Succeeded", "Failed") or is_deleting(pod)
-        if owner is not None and is_over and JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
+        has_ended = phase in ("Succeeded", "Failed") or is_deleting(pod)
+        if owner is not None and has_ended and JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
             (succeeded if phase == "Succeeded" else failed).add((owner.uid, pod.metadata.uid))
     return FinishedPods(frozenset(succeeded), frozenset(failed))
 
@@ -81,39 +82,43 @@ def _initial_finished_pods(plane: ControlPlane) -> FinishedPods:
     only=Only(where=is_not_a_replica_set_pod_write),
 )
 def finished_job_pods(
-    known: FinishedPods,
+    finished: FinishedPods,
     before: ControlPlane,
-    seen: ApiEvent | ReconcileBegan | Asked,
+    event: ApiEvent | ReconcileBegan | Asked,
     after: ControlPlane,
 ) -> FinishedPods:
     """The pods of Jobs that have finished or were deleted."""
-    if isinstance(seen, ReconcileBegan):
+    if isinstance(event, ReconcileBegan):
         return (
-            _record_recounted_pods(known, seen, before)
-            if seen.process.startswith(JOB_CONTROLLER)
-            else known
+            _record_recounted_pods(finished, event, before)
+            if event.process.startswith(JOB_CONTROLLER)
+            else finished
         )
-    if isinstance(seen, Asked):
+    if isinstance(event, Asked):
         return (
-            _record_deleted_pod(known, seen) if seen.process.startswith(JOB_CONTROLLER) else known
+            _record_deleted_pod(finished, event)
+            if event.process.startswith(JOB_CONTROLLER)
+            else finished
         )
-    if seen.kind != Pod.kind:
-        return known
-    owner = controller_of(seen.obj)
+    if event.kind != Pod.kind:
+        return finished
+    owner = controller_of(event.obj)
     if owner is None or owner.kind != Job.kind:
-        return known
-    metadata, phase = seen.obj.metadata, seen.obj.status.phase
-    if seen.verb == "updated" and _may_be_tracked_again(seen.before, seen.obj):
-        known = _allow_recount(known, owner.uid, seen)
+        return finished
+    metadata, phase = event.obj.metadata, event.obj.status.phase
+    if event.verb == "updated" and _may_be_tracked_again(event.before, event.obj):
+        finished = _allow_recount(finished, owner.uid, event)
     entry = (owner.uid, metadata.uid)
     if phase == "Succeeded":
-        known = known if entry in known.well else evolve(known, well=known.well | {entry})
-        if not (seen.by.startswith(JOB_CONTROLLER) and isinstance(seen.request, Delete)):
-            return known
-    has_failed = phase == "Failed" or is_deleting(seen.obj) or seen.verb == "deleted"
-    if not has_failed or entry in known.badly:
-        return known
-    return evolve(known, badly=known.badly | {entry})
+        finished = (
+            finished if entry in finished.well else evolve(finished, well=finished.well | {entry})
+        )
+        if not (event.by.startswith(JOB_CONTROLLER) and isinstance(event.request, Delete)):
+            return finished
+    has_failed = phase == "Failed" or is_deleting(event.obj) or event.verb == "deleted"
+    if not has_failed or entry in finished.badly:
+        return finished
+    return evolve(finished, badly=finished.badly | {entry})
 
 
 def _may_be_tracked_again(old: Pod, new: Pod) -> bool:
@@ -127,54 +132,58 @@ def _may_be_tracked_again(old: Pod, new: Pod) -> bool:
     return has_tracking_finalizer(new) and (is_relabelled or not has_tracking_finalizer(old))
 
 
-def _allow_recount(known: FinishedPods, job_uid: str, seen: ApiEvent) -> FinishedPods:
+def _allow_recount(finished: FinishedPods, job_uid: str, event: ApiEvent) -> FinishedPods:
     """Allow a Job to count a finished pod once more. It does not remember which it has counted."""
-    again = {(job_uid, f"{seen.uid} tracked at {seen.resource_version}")}
+    extra_entry = {(job_uid, f"{event.uid} tracked at {event.resource_version}")}
     succeeded, failed = (
-        each | again if (job_uid, seen.uid) in each else each for each in (known.well, known.badly)
+        each | extra_entry if (job_uid, event.uid) in each else each
+        for each in (finished.well, finished.badly)
     )
     return FinishedPods(succeeded, failed)
 
 
-def _record_deleted_pod(known: FinishedPods, seen: Asked) -> FinishedPods:
+def _record_deleted_pod(finished: FinishedPods, event: Asked) -> FinishedPods:
     """Count a pod that the Job controller deletes as failed, whatever its phase is by now."""
-    pod = seen.view.get(Pod, seen.request.key) if isinstance(seen.request, Delete) else None
-    job = seen.view.get(Job, str(seen.key))
+    pod = event.view.get(Pod, event.request.key) if isinstance(event.request, Delete) else None
+    job = event.view.get(Job, str(event.key))
     if pod is None or job is None:
-        return known
-    return evolve(known, badly=known.badly | {(job.metadata.uid, pod.metadata.uid)})
+        return finished
+    return evolve(finished, badly=finished.badly | {(job.metadata.uid, pod.metadata.uid)})
 
 
 def _record_recounted_pods(
-    known: FinishedPods, seen: ReconcileBegan, plane: ControlPlane
+    finished: FinishedPods, event: ReconcileBegan, plane: ControlPlane
 ) -> FinishedPods:
     """Allow a controller that restarts from a stale list to count finalized pods again.
 
     The real controller does the same (kubernetes/kubernetes issue 59848). A list from another API
     server may not show such a pod yet, so that it arrives after the first sync.
     """
-    job = seen.view.get(Job, str(seen.key))
+    job = event.view.get(Job, str(event.key))
     if job is None:
-        return known
-    memory = seen.memory.get(job.metadata.uid)
+        return finished
+    memory = event.memory.get(job.metadata.uid)
     if memory is not None and not (
         len(plane.servers) > 1 and was_fault_injected(plane, "crash process")
     ):
-        return known
+        return finished
+    # A pod is not counted again if its stored version still has the finalizer, or if the controller
+    # remembers removing it (``let_go``).
     exempt = {
         p.metadata.uid
         for p in plane.objects(Pod.kind)
         if JOB_TRACKING_FINALIZER in p.metadata.finalizers
     }.union(getattr(memory, "let_go", ()))
-    for pod in controlled_pods(seen.view, job):
+    for pod in controlled_pods(event.view, job):
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and pod.metadata.uid not in exempt:
             entry = job.metadata.uid, pod.metadata.uid
-            again = {(entry[0], f"{entry[1]} again")}
+            extra_entry = {(entry[0], f"{entry[1]} again")}
             succeeded, failed = (
-                each | again if entry in each else each for each in (known.well, known.badly)
+                each | extra_entry if entry in each else each
+                for each in (finished.well, finished.badly)
             )
-            known = FinishedPods(succeeded, failed)
-    return known
+            finished = FinishedPods(succeeded, failed)
+    return finished
 
 
 @transition(
@@ -189,7 +198,7 @@ def job_counts_each_pod_once(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    ended: FinishedPods,
+    finished: FinishedPods,
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than there have been.
 
@@ -197,15 +206,16 @@ def job_counts_each_pod_once(
     finalizer (``getValidPodsWithFilter`` in ``job_controller.go``).
     """
     for name, job, _ in updated_jobs(tuple(each for each in observed if each.by != KUBECTL)):
-        uid, sums = job.metadata.uid, reported_counts(job.status)
-        for what, count, pods in (
-            ("succeeded", sums[0], ended.well),
-            ("failed", sums[1], ended.badly),
+        uid, counts = job.metadata.uid, reported_counts(job.status)
+        for outcome, count, pods in (
+            ("succeeded", counts[0], finished.well),
+            ("failed", counts[1], finished.badly),
         ):
             actual = sum(owner == uid for owner, _ in pods)
             if count > actual:
                 yield (
-                    f"{name} reports {format_count(count, f'{what} pod')}, but only {actual} {what}"
+                    f"{name} reports {format_count(count, f'{outcome} pod')}, "
+                    f"but only {actual} {outcome}"
                 )
 
 
@@ -221,16 +231,16 @@ def job_complete_or_failed_condition_is_justified(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    ended: FinishedPods,
+    finished: FinishedPods,
 ) -> Iterator[str]:
     """A Job completes only with enough succeeded pods, and fails only for a limit that applies.
 
     The spec counts as it is when the outcome is first reported. A Job that completes by its success
     policy is exempt.
     """
-    for name, job, was in updated_jobs(observed):
+    for name, job, old_status in updated_jobs(observed):
         spec, uid = job.spec, job.metadata.uid
-        if interim_condition(was) or terminal_condition(was):
+        if interim_condition(old_status) or terminal_condition(old_status):
             continue
         complete, failed = (
             find_true_condition(job.status, interim) or find_true_condition(job.status, terminal)
@@ -241,14 +251,14 @@ def job_complete_or_failed_condition_is_justified(
         )
         if complete is not None and complete.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
-            actual = sum(owner == uid for owner, _ in ended.well)
+            actual = sum(owner == uid for owner, _ in finished.well)
             if actual < wanted:
                 yield f"{name} is marked Complete with only {actual} of {wanted} completions"
         if failed is None:
             continue
-        restarts = spec.template.spec.restart_policy == "OnFailure"
-        if failed.reason == "BackoffLimitExceeded" and not restarts:
-            actual = sum(owner == uid for owner, _ in ended.badly)
+        restarts_in_place = spec.template.spec.restart_policy == "OnFailure"
+        if failed.reason == "BackoffLimitExceeded" and not restarts_in_place:
+            actual = sum(owner == uid for owner, _ in finished.badly)
             if actual <= spec.backoff_limit:
                 yield (
                     f"{name} failed with reason BackoffLimitExceeded after only "
@@ -287,43 +297,45 @@ WritesByProcess = FrozenMap[str, SyncWrites]
     by=(JOB_CONTROLLER,),
 )
 def job_status_matches_cache(
-    syncs: WritesByProcess, seen: ReconcileBegan | Asked | Answered
+    syncs: WritesByProcess, event: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, WritesByProcess]:
     """A Job's status counts its cached pods, plus those just created and minus those just deleted.
 
     A finished Job has no active or terminating pods. completionTime is set exactly when it is
     complete, and startTime unless it is suspended.
     """
-    if isinstance(seen, ReconcileBegan):
-        return syncs.discard(seen.process)
-    request, done = seen.request, syncs.get(seen.process, SyncWrites())
-    if isinstance(seen, Answered):
-        deleted = (*done.deleted, request.key) if isinstance(request, Delete) else done.deleted
-        made = done.made + isinstance(request, Create)
-        return syncs.set(seen.process, SyncWrites(made, deleted, done.well and seen.response.ok))
-    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job) or not done.well:
+    if isinstance(event, ReconcileBegan):
+        return syncs.discard(event.process)
+    request, writes = event.request, syncs.get(event.process, SyncWrites())
+    if isinstance(event, Answered):
+        deleted = (*writes.deleted, request.key) if isinstance(request, Delete) else writes.deleted
+        created = writes.made + isinstance(request, Create)
+        return syncs.set(
+            event.process, SyncWrites(created, deleted, writes.well and event.response.ok)
+        )
+    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job) or not writes.well:
         return syncs
     job, status = request.obj, request.obj.status
-    if selects_cached_orphan(seen.view, job, Pod):
+    if selects_cached_orphan(event.view, job, Pod):
         return syncs
-    owned = selected_dependents(seen.view, job, Pod)
+    owned = selected_dependents(event.view, job, Pod)
     pods = [p for p in owned if not is_terminal(p)]
-    staying = [pod for pod in pods if is_active(pod) and key_of(pod) not in done.deleted]
-    expected = len(staying) + done.made, sum(map(is_ready, staying)), len(pods) - len(staying)
+    staying = [pod for pod in pods if is_active(pod) and key_of(pod) not in writes.deleted]
+    expected = len(staying) + writes.made, sum(map(is_ready, staying)), len(pods) - len(staying)
     reported = status.active, status.ready, status.terminating
     if reported != expected:
         yield (
-            f"{seen.sentence()} with active={status.active}, ready={status.ready}, "
+            f"{event.sentence()} with active={status.active}, ready={status.ready}, "
             f"terminating={status.terminating}; expected active={expected[0]}, "
             f"ready={expected[1]}, terminating={expected[2]}"
         )
     if terminal_condition(status) and any(expected):
         yield (
-            f"{seen.sentence()}: the Job is marked finished while it still has active or "
+            f"{event.sentence()}: the Job is marked finished while it still has active or "
             "terminating pods"
         )
     if (status.completion_time is None) != (find_true_condition(status, "Complete") is None):
-        yield f"{seen.sentence()}: completionTime must be set if and only if the Job is Complete"
+        yield f"{event.sentence()}: completionTime must be set if and only if the Job is Complete"
     if status.start_time is None and not job.spec.suspend:
-        yield f"{seen.sentence()}: the Job is not suspended, but has no startTime"
+        yield f"{event.sentence()}: the Job is not suspended, but has no startTime"
     return syncs

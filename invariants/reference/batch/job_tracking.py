@@ -58,12 +58,14 @@ def _counted_outcome(sync: JobSync, pod: Pod) -> str:
         return ""
     if pod.status.phase == "Succeeded":
         return "succeeded"
+    # Once the sync reports that the Job fails, its remaining pods count as failed.
     job_fails = sync.concludes and find_true_condition(sync.status, "FailureTarget") is not None
     has_failed = counts_as_failed(sync.job, pod) or job_fails
     return "failed" if has_failed and failure_policy_action(sync.job, pod) != "Ignore" else ""
 
 
 def _is_recorded_in_status(sync: JobSync, pod: Pod, status: JobStatus) -> bool:
+    """Return whether the status records the pod's outcome, or there is none to record."""
     outcome, uncounted = _counted_outcome(sync, pod), uncounted_pods(status)
     if outcome == "succeeded" and sync.job.spec.is_indexed:
         return completion_index(pod) in parse_indexes(status.completed_indexes)
@@ -95,13 +97,13 @@ def _must_remove_finalizer(sync: JobSync, pod: Pod) -> bool | None:
     ghosts=(syncs_in_progress,),
 )
 def job_removes_pod_finalizer_once_recorded(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod loses its tracking finalizer as soon as it has finished and the status records it.
 
     It keeps the finalizer until then, unless the Job deletes it as surplus.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None or not sync.tracked:
         return
     pods, stored = {key_of(pod): pod for pod in sync.tracked}, sync.job.status
@@ -114,7 +116,7 @@ def job_removes_pod_finalizer_once_recorded(
         if has_tracking_finalizer(request.obj):  # an adoption
             pods[key_of(pod)] = pod
             continue
-        prefix = f"{seen.process} removes the tracking finalizer of pod {key_of(pod)}"
+        prefix = f"{event.process} removes the tracking finalizer of pod {key_of(pod)}"
         if _must_remove_finalizer(sync, pod) is False:
             yield f"{prefix}, which has not finished or whose index still needs its failure count"
         elif not _is_recorded_in_status(sync, pod, stored):
@@ -133,38 +135,41 @@ def job_removes_pod_finalizer_once_recorded(
     ghosts=(syncs_in_progress,),
 )
 def job_counters_match_uncounted_terminated_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod enters uncountedTerminatedPods under its real outcome, and leaves it for that counter.
 
     It leaves exactly when its tracking finalizer is gone. The index lists of an Indexed Job name
     exactly the completed and the failed indexes.
     """
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None:
         return
     pods = {pod.metadata.uid: pod for pod in sync.tracked}
-    held = {
+    still_tracked = {
         uid for uid, pod in pods.items() if not is_ok_or_not_found(sync.untracked.get(key_of(pod)))
     }
     for outcome in ("failed",) if sync.job.spec.is_indexed else ("succeeded", "failed"):
         field = f"uncountedTerminatedPods.{outcome}"
         for old, new in pairwise(sync.statuses):
-            was, listed = uncounted_pods(old), getattr(uncounted_pods(new), outcome)
-            gone = set(getattr(was, outcome)).difference(listed)
-            for uid in set(listed).difference(getattr(was, outcome)):
-                is_new = listed.count(uid) == 1 and uid not in (*was.succeeded, *was.failed)
+            old_uncounted, listed = uncounted_pods(old), getattr(uncounted_pods(new), outcome)
+            removed = set(getattr(old_uncounted, outcome)).difference(listed)
+            for uid in set(listed).difference(getattr(old_uncounted, outcome)):
+                is_new = listed.count(uid) == 1 and uid not in (
+                    *old_uncounted.succeeded,
+                    *old_uncounted.failed,
+                )
                 if not is_new or uid not in pods or _counted_outcome(sync, pods[uid]) != outcome:
                     yield f"{sync.name} adds {uid} to {field}, but it is no newly {outcome} pod"
-            for uid in sorted(gone & held):
+            for uid in sorted(removed & still_tracked):
                 yield f"{sync.name} counts pod {uid}, which still has the tracking finalizer"
-            if getattr(new, outcome) != getattr(old, outcome) + len(gone):
+            if getattr(new, outcome) != getattr(old, outcome) + len(removed):
                 yield (
                     f"status.{outcome} of {sync.name} goes from {getattr(old, outcome)} to "
-                    f"{getattr(new, outcome)}, but {len(gone)} left {field}"
+                    f"{getattr(new, outcome)}, but {len(removed)} left {field}"
                 )
-        left = set(getattr(uncounted_pods(sync.status), outcome)) - held
-        for uid in () if UpdateStatus in sync.errors else sorted(left):
+        overdue = set(getattr(uncounted_pods(sync.status), outcome)) - still_tracked
+        for uid in () if UpdateStatus in sync.errors else sorted(overdue):
             yield f"{sync.name} keeps {uid} in {field}, although its tracking finalizer is gone"
     if sync.job.spec.is_indexed:
         yield from _check_indexes(sync)
@@ -180,6 +185,7 @@ def _format_indexes(indexes: set[int]) -> str:
 
 
 def _check_indexes(sync: JobSync) -> Iterator[str]:
+    """Check completedIndexes, failedIndexes and succeeded in an Indexed Job's status."""
     status = sync.status
     for field, text, expected in (
         ("completedIndexes", status.completed_indexes, sync.completed_indexes),
@@ -194,12 +200,13 @@ def _check_indexes(sync: JobSync) -> Iterator[str]:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> TriggerResult:
+def pod_was_adopted(before: ControlPlane, event: ApiEvent, after: ControlPlane) -> TriggerResult:
     """An existing pod gets the tracking finalizer, or a new controller while it has it."""
-    if seen.kind != Pod.kind or seen.verb != "updated" or not has_tracking_finalizer(seen.obj):
+    if event.kind != Pod.kind or event.verb != "updated" or not has_tracking_finalizer(event.obj):
         return False
-    is_same = controller_of(seen.before) == controller_of(seen.obj)
-    return not (is_same and has_tracking_finalizer(seen.before)) and (seen.uid,)
+    is_same = controller_of(event.before) == controller_of(event.obj)
+    # Either False, or the UID of the pod to exempt from the invariant.
+    return not (is_same and has_tracking_finalizer(event.before)) and (event.uid,)
 
 
 def may_overlook_finalizer(plane: ControlPlane, adopted: ExcusedSubjects) -> bool:
@@ -208,8 +215,9 @@ def may_overlook_finalizer(plane: ControlPlane, adopted: ExcusedSubjects) -> boo
     It observes the removal of the old one only if its cache shows that on a pod of the Job
     (``updatePod`` in ``job_controller.go``). Otherwise it ignores the pod until the Job finishes.
     """
-    known = plane.processes[JOB_CONTROLLER].memory.values()
-    removed = (uid for each in known for uid in getattr(each, "let_go", ()))
+    memories = plane.processes[JOB_CONTROLLER].memory.values()
+    # ``let_go`` holds the UIDs of the pods whose finalizer the controller has removed.
+    removed = (uid for each in memories for uid in getattr(each, "let_go", ()))
     return isinstance(adopted, frozenset) and not adopted.isdisjoint(removed)
 
 
@@ -223,22 +231,22 @@ def job_counts_pod_only_after_finalizer_removal(
 
     A pod that was adopted again is exempt, because it has a new finalizer.
     """
-    for seen in observed:
-        request = seen.request
+    for event in observed:
+        request = event.request
         if not isinstance(request, UpdateStatus) or was_fault_injected(after, "restore etcd"):
             continue
-        job, cached = request.obj, seen.view.get(Job, str(seen.key))
+        job, cached = request.obj, event.view.get(Job, str(event.key))
         if not isinstance(job, Job) or cached is None:
             continue
         old, new = uncounted_pods(cached.status), uncounted_pods(job.status)
-        gone = {*old.succeeded, *old.failed}.difference(new.succeeded, new.failed)
-        for pod in selected_dependents(seen.view, job, Pod) if gone else ():
+        counted = {*old.succeeded, *old.failed}.difference(new.succeeded, new.failed)
+        for pod in selected_dependents(event.view, job, Pod) if counted else ():
             uid, stored = pod.metadata.uid, after.stored_object(Pod.kind, key_of(pod))
-            is_there = stored is not None and stored.metadata.uid == uid
-            if uid in gone and is_there and has_tracking_finalizer(stored):
+            exists = stored is not None and stored.metadata.uid == uid
+            if uid in counted and exists and has_tracking_finalizer(stored):
                 yield with_subject(
                     uid,
-                    f"{seen.sentence()}, and counts pod {key_of(pod)}, which still has the "
+                    f"{event.sentence()}, and counts pod {key_of(pod)}, which still has the "
                     "tracking finalizer",
                 )
 
@@ -251,19 +259,19 @@ def job_counts_pod_only_after_finalizer_removal(
     ghosts=(syncs_in_progress,),
 )
 def job_sync_skips_unmanaged_jobs_and_foreign_pods(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Job controller leaves alone a finished or externally managed Job, and other Jobs' pods.
 
     It may remove the tracking finalizer from a pod whose Job is finished or gone.
     """
-    sync = syncs.get(seen.process)
+    sync = syncs.get(event.process)
     if sync is None or not sync.calls:
         return
     view, job = sync.view, sync.view.get(Job, sync.key)
-    is_idle = job is None or is_managed_externally(job) or terminal_condition(job.status)
-    if is_idle and any(isinstance(r, Create | Delete | UpdateStatus) for r, _ in sync.calls):
-        yield f"{seen.process} works on Job {sync.key}, which is finished or not its to manage"
+    must_skip = job is None or is_managed_externally(job) or terminal_condition(job.status)
+    if must_skip and any(isinstance(r, Create | Delete | UpdateStatus) for r, _ in sync.calls):
+        yield f"{event.process} works on Job {sync.key}, which is finished or not its to manage"
     for request, _ in sync.calls_of(Update):
         pod = view.get(Pod, key_of(request.obj))
         owner = None if pod is None else controller_of(pod)
@@ -275,7 +283,7 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
         is_running = other is not job and terminal_condition(other.status) is None
         if is_running or is_managed_externally(other):
             yield (
-                f"{seen.process} updates pod {key_of(pod)} in a sync of {sync.key}, although Job "
+                f"{event.process} updates pod {key_of(pod)} in a sync of {sync.key}, although Job "
                 f"{key_of(other)} is running or managed externally"
             )
 
@@ -288,22 +296,22 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
     ghosts=(syncs_in_progress,),
 )
 def job_adopts_and_releases_pods_by_selector(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job adopts the orphans that it selects, tracks them, and releases other pods."""
-    sync = finished_job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, event)
     if sync is None or is_deleting(sync.job):
         return
-    job, view = sync.job, syncs[seen.process].view
+    job, view = sync.job, syncs[event.process].view
     updates = [request.obj for request, _ in sync.calls if isinstance(request, Update)]
     adopted = {key_of(p) for p in updates if is_controlled_by(p, job) and has_tracking_finalizer(p)}
     released = {key_of(pod) for pod in updates if not is_controlled_by(pod, job)}
     for pod in view.managed_by(Pod, ORPHAN_INDEX_KEY):
-        is_near = pod.metadata.namespace == job.metadata.namespace and not is_deleting(pod)
-        is_selected = is_near and selector_matches(job.spec.selector, pod.metadata.labels)
+        is_adoptable = pod.metadata.namespace == job.metadata.namespace and not is_deleting(pod)
+        is_selected = is_adoptable and selector_matches(job.spec.selector, pod.metadata.labels)
         if is_selected != (key_of(pod) in adopted):
-            what = "does not adopt and track" if is_selected else "must not adopt"
-            yield f"{sync.name} {what} the orphaned pod {key_of(pod)}"
+            problem = "does not adopt and track" if is_selected else "must not adopt"
+            yield f"{sync.name} {problem} the orphaned pod {key_of(pod)}"
     for pod in controlled_pods(view, job):
         is_selected = selector_matches(job.spec.selector, pod.metadata.labels)
         if not is_selected and key_of(pod) not in released:

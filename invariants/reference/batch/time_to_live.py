@@ -37,31 +37,32 @@ from wavetank.model.interface import Action
     ghosts=(syncs_in_progress,),
 )
 def job_deleted_when_ttl_expires(
-    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job is deleted with its pods once its time to live expires, and is requeued until then.
 
     The deletion names the UID of the Job that was last read, and is not repeated while that Job is
     terminating.
     """
-    sync = syncs.get(seen.process)
+    sync = syncs.get(event.process)
     if sync is None:
         return
     job, deletions = sync.view.get(Job, sync.key), sync.calls_of(Delete)
+    # The last live read overrides the cached Job.
     for _, response in sync.calls_of(Get):
         job = response.obj if response.ok else None
     expiry = None if job is None or is_deleting(job) else expiry_time(job)
     if job is None or expiry is None:
         if deletions:
-            yield f"{seen.process} deletes Job {sync.key}, which is terminating or does not expire"
-    elif (left := expiry - sync.view.now) > 0:
-        if not is_requeued_within(seen, left):
-            yield f"Job {sync.key} expires in {left} s, but {describe_requeue(seen)}"
+            yield f"{event.process} deletes Job {sync.key}, which is terminating or does not expire"
+    elif (time_left := expiry - sync.view.now) > 0:
+        if not is_requeued_within(event, time_left):
+            yield f"Job {sync.key} expires in {time_left} s, but {describe_requeue(event)}"
     elif not deletions:
-        yield f"{seen.process} does not delete Job {sync.key}, which has expired"
+        yield f"{event.process} does not delete Job {sync.key}, which has expired"
     for request, _ in deletions:
         if job and (request.uid, request.propagation) != (job.metadata.uid, "Foreground"):
-            yield f"{seen.process} must delete Job {sync.key} by its UID and in the foreground"
+            yield f"{event.process} must delete Job {sync.key} by its UID and in the foreground"
 
 
 @transition(
@@ -81,10 +82,10 @@ def job_not_deleted_before_ttl(
     The controller must use a live read of the Job, because the TTL may have changed.
     """
     job = None
-    for seen in (each for each in observed if each.process.startswith(TTL_CONTROLLER)):
-        if isinstance(seen, Answered):
-            job = seen.response.obj
-        elif isinstance(seen.request, Delete) and not (
-            isinstance(job, Job) and is_ttl_expired(job, seen.view.now)
+    for event in (each for each in observed if each.process.startswith(TTL_CONTROLLER)):
+        if isinstance(event, Answered):
+            job = event.response.obj
+        elif isinstance(event.request, Delete) and not (
+            isinstance(job, Job) and is_ttl_expired(job, event.view.now)
         ):
-            yield f"{seen.sentence()} before ttlSecondsAfterFinished has expired"
+            yield f"{event.sentence()} before ttlSecondsAfterFinished has expired"

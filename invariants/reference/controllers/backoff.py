@@ -60,66 +60,75 @@ def _program_identity(running: RunningProgram) -> tuple[str, int]:
     return running.waiting.program, running.nth
 
 
-def _record_response(retries: RetryHistory, before: ControlPlane, seen: Answered) -> RetryHistory:
-    request, response = seen.request, seen.response
-    process = before.processes.get(seen.process)
+def _record_response(retries: RetryHistory, before: ControlPlane, event: Answered) -> RetryHistory:
+    """Return the history with this response: a new rejection, or a repeat without back-off."""
+    request, response = event.request, event.response
+    process = before.processes.get(event.process)
     programs = () if process is None else process.running.values()
     sender = next((each for each in programs if each.request is request), None)
     if sender is None or not sender.waiting.program.startswith(BUILT_IN_MODULE_PREFIXES):
         return retries
     rejection, repeat = (
-        RejectedRequest(seen.process, sender.key, request, _program_identity(sender)),
+        RejectedRequest(event.process, sender.key, request, _program_identity(sender)),
         "",
     )
     is_batch = isinstance(request, Create) and not request.obj.metadata.name
+    # An entry without a sender is from an earlier sync that requeued the key at once.
     if evolve(rejection, sender=None) in retries.rejections:
         repeat = "after a rejection, it requeued the key without a rate limit and sent it again"
     elif not is_batch and retries.rejections.count(rejection) >= MAX_ATTEMPTS:
         repeat = f"the same sync has already had it rejected {MAX_ATTEMPTS} times"
     if repeat:
-        return RetryHistory(repeat=f"{seen.sentence()}; {repeat}")
+        return RetryHistory(repeat=f"{event.sentence()}; {repeat}")
     if response.ok or (response.code == 404 and isinstance(request, Get | Delete)):
         return retries
     return RetryHistory((*retries.rejections, rejection))
 
 
-def _is_requeued_immediately(before: ControlPlane, seen: ReconcileRan, after: ControlPlane) -> bool:
-    if seen.is_rate_limited:
+def _is_requeued_immediately(
+    before: ControlPlane, event: ReconcileRan, after: ControlPlane
+) -> bool:
+    if event.is_rate_limited:
         return False
-    if seen.requeue_after is not None and seen.requeue_after <= 0:
+    if event.requeue_after is not None and event.requeue_after <= 0:
         return True
-    was, now = before.processes[seen.process], after.processes[seen.process]
-    return seen.key in now.queue and seen.key not in was.queue
+    old, new = before.processes[event.process], after.processes[event.process]
+    return event.key in new.queue and event.key not in old.queue
 
 
 @ghost("kube", start=lambda plane: NO_RETRIES, sees=(ReconcileBegan, Answered, ReconcileRan))
 def retries_without_backoff(
     retries: RetryHistory,
     before: ControlPlane,
-    seen: ReconcileBegan | Answered | ReconcileRan,
+    event: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
 ) -> RetryHistory:
     """The rejected requests whose sync is still running, or was requeued without a rate limit."""
-    if type(seen) is Answered:
-        is_relevant = retries.rejections or not seen.response.ok
-        return _record_response(retries, before, seen) if is_relevant else retries
-    if not retries.rejections or isinstance(seen, Answered):
+    if type(event) is Answered:
+        is_relevant = retries.rejections or not event.response.ok
+        return _record_response(retries, before, event) if is_relevant else retries
+    if not retries.rejections or isinstance(event, Answered):
         return retries
-    own = [e for e in retries.rejections if (e.process, e.key) == (seen.process, seen.key)]
-    if not own:
+    of_this_key = [
+        e for e in retries.rejections if (e.process, e.key) == (event.process, event.key)
+    ]
+    if not of_this_key:
         return retries
-    plane = before if isinstance(seen, ReconcileBegan) else after
+    plane = before if isinstance(event, ReconcileBegan) else after
     running = {
         _program_identity(e)
-        for e in plane.processes[seen.process].running.values()
-        if e.key == seen.key
+        for e in plane.processes[event.process].running.values()
+        if e.key == event.key
     }
-    if isinstance(seen, ReconcileRan) and _is_requeued_immediately(before, seen, after):
-        kept = list(dict.fromkeys(evolve(each, sender=None) for each in own))
+    if isinstance(event, ReconcileRan) and _is_requeued_immediately(before, event, after):
+        kept = list(dict.fromkeys(evolve(each, sender=None) for each in of_this_key))
     else:
-        is_retry = bool(running) or isinstance(seen, ReconcileBegan)
-        kept = [each for each in own if (each.sender in running if each.sender else is_retry)]
-    others = (each for each in retries.rejections if each not in own)
+        # Keep a rejection while its sender runs, and one from an earlier sync while the retry runs.
+        is_retry = bool(running) or isinstance(event, ReconcileBegan)
+        kept = [
+            each for each in of_this_key if (each.sender in running if each.sender else is_retry)
+        ]
+    others = (each for each in retries.rejections if each not in of_this_key)
     return RetryHistory((*others, *kept))
 
 

@@ -33,23 +33,28 @@ def status_conditions_follow_api_conventions(
 
     A kubelet's times are exempt, because a pod can flip twice between two updates.
     """
-    for seen in observed:
-        was, now = (getattr(each.status, "conditions", ()) for each in (seen.before, seen.obj))
-        if was == now or not is_built_in_process(seen.by):
+    for event in observed:
+        previous, current = (
+            getattr(each.status, "conditions", ()) for each in (event.before, event.obj)
+        )
+        if previous == current or not is_built_in_process(event.by):
             continue
-        old = {each.type: each for each in was}
-        if len(now) - len({each.type for each in now}) > len(was) - len(old):
-            yield f"{seen.sentence()}: it lists a condition twice"
-        for new in () if seen.by.startswith(KUBELET_PREFIX) else (e for e in now if e not in was):
-            kept = old.get(new.type, new)
-            if kept.status == new.status and kept.last_transition_time not in (
+        old_by_type = {each.type: each for each in previous}
+        # The write adds to the number of duplicate types.
+        if len(current) - len({each.type for each in current}) > len(previous) - len(old_by_type):
+            yield f"{event.sentence()}: it lists a condition twice"
+        for new in (
+            () if event.by.startswith(KUBELET_PREFIX) else (e for e in current if e not in previous)
+        ):
+            earlier = old_by_type.get(new.type, new)
+            if earlier.status == new.status and earlier.last_transition_time not in (
                 None,
                 new.last_transition_time,
             ):
-                yield f"{seen.sentence()}: it resets the lastTransitionTime of {new.type}"
-            is_verdict = "nodes are available" in new.message or "no nodes" in new.message
-            if new.type == "PodScheduled" and (new.reason == "Unschedulable") != is_verdict:
-                yield f"{seen.sentence()}: the reason {new.reason} does not fit {new.message!r}"
+                yield f"{event.sentence()}: it resets the lastTransitionTime of {new.type}"
+            reports_no_fit = "nodes are available" in new.message or "no nodes" in new.message
+            if new.type == "PodScheduled" and (new.reason == "Unschedulable") != reports_no_fit:
+                yield f"{event.sentence()}: the reason {new.reason} does not fit {new.message!r}"
 
 
 @transition("kube", source=STATUS_CONVENTIONS_DOCS, sees=(ApiEvent,), of=("PodDisruptionBudget",))
@@ -57,20 +62,21 @@ def pdb_condition_matches_disruptions_allowed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """The disruption controller's DisruptionAllowed condition agrees with the budget's status."""
-    for seen in (each for each in observed if each.by.startswith("disruption-controller")):
-        status = seen.obj.status
+    for event in (each for each in observed if each.by.startswith("disruption-controller")):
+        status = event.obj.status
         is_allowed = status.disruptions_allowed > 0
         conditions = status.rest.get("conditions") or ()
         is_missing = all(each["type"] != "DisruptionAllowed" for each in conditions)
         if is_missing and PDB_CONDITIONS_FLAG in after.config.flags:
-            yield f"{seen.sentence()}: it has no DisruptionAllowed condition"
+            yield f"{event.sentence()}: it has no DisruptionAllowed condition"
         for each in conditions:
+            # Both must be true exactly when a disruption is allowed.
             found = each["status"] == "True", each.get("reason") == "SufficientPods"
             is_current = each.get("observedGeneration", 0) == status.observed_generation
             if each["type"] == "DisruptionAllowed" and (
                 found != (is_allowed,) * 2 or not is_current
             ):
-                yield f"{seen.sentence()}: its condition {dict(each)} contradicts its status"
+                yield f"{event.sentence()}: its condition {dict(each)} contradicts its status"
 
 
 @transition(
@@ -84,10 +90,10 @@ def pod_status_update_keeps_qos_class(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
     """A kubelet or scheduler sends a pod's status with the QoS class that it was created with."""
-    for seen in observed:
-        pod = getattr(seen.request, "obj", None)
+    for event in observed:
+        pod = getattr(event.request, "obj", None)
         stored = after.object(Pod, key_of(pod)) if isinstance(pod, Pod) else None
         if pod and stored and stored.metadata.uid == pod.metadata.uid:
             sent, expected = (each.status.rest.get("qosClass") for each in (pod, stored))
             if sent != expected:
-                yield f"{seen.sentence()} with qosClass {sent}; the pod's is {expected}"
+                yield f"{event.sentence()} with qosClass {sent}; the pod's is {expected}"

@@ -23,23 +23,25 @@ _UNMIRRORED_KEY_SUFFIXES = ("/last-applied-configuration", "/last-change-trigger
 
 
 def _live_objects_as_json(plane: ControlPlane, kind: str) -> dict[str, Any]:
+    """Return the objects of this kind that are not being deleted, as JSON by key."""
     objects = (each for each in plane.objects(kind) if each.metadata.deletion_timestamp is None)
     return {key_of(each): encode_object(each) for each in objects}
 
 
 def _format_endpoint(ip: str, is_ready: bool, address: Any, ports: Any, metadata: Any) -> str:
-    numbers = sorted((e["port"], e.get("appProtocol", "")) for e in ports)
-    maps = (
+    port_protocols = sorted((e["port"], e.get("appProtocol", "")) for e in ports)
+    metadata_maps = (
         dict(sorted(value_at_path(metadata, key, {}).items())) for key in ("labels", "annotations")
     )
-    fields = is_ready, address.get("hostname"), numbers, *maps
+    fields = is_ready, address.get("hostname"), port_protocols, *metadata_maps
     return f"{ip} (ready, hostname, ports, labels, annotations) = {fields}"
 
 
 def _check_mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
+    """Check that EndpointSlices mirror exactly the Endpoints of selectorless Services."""
     services, expected = _live_objects_as_json(plane, "Service"), set()
     for key, source in _live_objects_as_json(plane, "Endpoints").items():
-        labels, notes = (
+        labels, annotations = (
             value_at_path(source["metadata"], each, {}) for each in ("labels", "annotations")
         )
         is_skipped = labels.get("endpointslice.kubernetes.io/skip-mirror") == "true"
@@ -50,7 +52,7 @@ def _check_mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
             | _MIRRORING_MANAGED_BY_LABEL
             | {"kubernetes.io/service-name": key.partition("/")[2]},
             "annotations": {
-                k: v for k, v in notes.items() if not k.endswith(_UNMIRRORED_KEY_SUFFIXES)
+                k: v for k, v in annotations.items() if not k.endswith(_UNMIRRORED_KEY_SUFFIXES)
             },
         }
         expected |= {
@@ -61,11 +63,16 @@ def _check_mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
         }
     found = {
         _format_endpoint(
-            ip, value_at_path(each, "conditions.ready", True), each, part["ports"], part["metadata"]
+            ip,
+            value_at_path(each, "conditions.ready", True),
+            each,
+            endpoint_slice["ports"],
+            endpoint_slice["metadata"],
         )
-        for part in _live_objects_as_json(plane, "EndpointSlice").values()
-        if _MIRRORING_MANAGED_BY_LABEL.items() <= value_at_path(part, "metadata.labels", {}).items()
-        for each in part["endpoints"]
+        for endpoint_slice in _live_objects_as_json(plane, "EndpointSlice").values()
+        if _MIRRORING_MANAGED_BY_LABEL.items()
+        <= value_at_path(endpoint_slice, "metadata.labels", {}).items()
+        for each in endpoint_slice["endpoints"]
         for ip in each["addresses"]
     }
     yield from (f"no EndpointSlice mirrors {each}" for each in sorted(expected - found))
@@ -89,13 +96,16 @@ def _check_aggregated_roles(plane: ControlPlane) -> Iterator[str]:
 
 
 def _check_root_ca_config_maps(plane: ControlPlane) -> Iterator[str]:
-    maps = _live_objects_as_json(plane, "ConfigMap")
+    config_maps = _live_objects_as_json(plane, "ConfigMap")
     for name in _live_objects_as_json(plane, "Namespace"):
-        if list(value_at_path(maps.get(f"{name}/kube-root-ca.crt"), "data", ())) != ["ca.crt"]:
+        if list(value_at_path(config_maps.get(f"{name}/kube-root-ca.crt"), "data", ())) != [
+            "ca.crt"
+        ]:
             yield f"namespace {name} has no ConfigMap kube-root-ca.crt with just the certificate"
 
 
 def _check_ephemeral_claims(plane: ControlPlane) -> Iterator[str]:
+    """Check that each ephemeral volume has a claim that its pod owns, as in its template."""
     claims = _live_objects_as_json(plane, "PersistentVolumeClaim")
     for key, pod in _live_objects_as_json(plane, "Pod").items():
         for volume in (
@@ -134,9 +144,9 @@ def derived_objects_match_their_source(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Exchanged, ...]
 ) -> Iterator[str]:
     """Mirrored slices, aggregated roles, root CA maps and ephemeral claims follow their source."""
-    for each in HTTP_CLIENT_CONTROLLERS:
-        if each.name in before.processes and is_idle(before, each):
+    for controller in HTTP_CLIENT_CONTROLLERS:
+        if controller.name in before.processes and is_idle(before, controller):
             yield from (
-                f"{each.name} is idle, but {error}"
-                for error in _CHECKS_BY_CONTROLLER[each.name](before)
+                f"{controller.name} is idle, but {error}"
+                for error in _CHECKS_BY_CONTROLLER[controller.name](before)
             )

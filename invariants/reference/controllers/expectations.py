@@ -1,5 +1,8 @@
 """Expectations and staleness guards of the controllers that create pods.
 
+A controller's *expectations* are the pod creations and deletions that it has requested and waits to
+see in its cache. A *round* is one round of the recovery phase.
+
 Sources: ``controller_utils.go`` and KEP-5647. The ReplicaSet controller's use of expectations is
 checked in detail in :mod:`invariants.reference.apps.replica_set_expectations`.
 """
@@ -45,13 +48,13 @@ def controller_records_created_pod_resource_version(
 
     This applies from Kubernetes 1.36.
     """
-    for seen in observed if after.config.stale_controller_consistency else ():
-        response = seen.response
-        if isinstance(seen.request, Create) and response.ok and isinstance(response.obj, Pod):
-            recorded = after.processes[seen.process].written.values()
+    for event in observed if after.config.stale_controller_consistency else ():
+        response = event.response
+        if isinstance(event.request, Create) and response.ok and isinstance(response.obj, Pod):
+            recorded = after.processes[event.process].written.values()
             if all(each.get(Pod.kind, 0) < response.resource_version for each in recorded):
                 yield (
-                    f"{seen.sentence()}, but the controller does not record the new pod's "
+                    f"{event.sentence()}, but the controller does not record the new pod's "
                     f"resourceVersion {response.resource_version}, so it will not wait for its "
                     "cache to catch up"
                 )
@@ -63,40 +66,40 @@ MissedPods = frozenset[tuple[str, bool]]
 
 @ghost("kube", start=lambda plane: MissedPods(), sees=(ApiEvent,), of=(Pod.kind,))
 def may_miss_a_pod(
-    owners: MissedPods, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    owners: MissedPods, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> MissedPods:
     """The owners that may never observe one of their pods.
 
     Either its controller reference changed, or it was deleted before the controller saw it as
     theirs. A watch still reports the latter, but a relist does not.
     """
-    owner = controller_of(seen.before) if seen.kind == Pod.kind and seen.before else None
-    if owner is None or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
+    owner = controller_of(event.before) if event.kind == Pod.kind and event.before else None
+    if owner is None or (event.verb != "deleted" and controller_of(event.obj) == owner):
         return owners
     informer = before.informers.get(Pod.kind, FrozenMap()).get(
         ProcessName(f"{owner.kind.lower()}-controller")
     )
-    shown = None if informer is None else informer.objects.get(seen.key)
-    is_known = seen.verb == "deleted" and shown is not None and controller_of(shown.obj) == owner
-    return owners if is_known else owners | {(owner.uid, seen.verb == "deleted")}
+    cached = None if informer is None else informer.objects.get(event.key)
+    is_known = event.verb == "deleted" and cached is not None and controller_of(cached.obj) == owner
+    return owners if is_known else owners | {(owner.uid, event.verb == "deleted")}
 
 
 @trigger("kube", sees=(Notified,), only=Only(streams=("Pod",)), by=CONTROLLERS_WITH_EXPECTATIONS)
 def controller_relisted_pods(
-    before: ControlPlane, seen: Notified, after: ControlPlane
+    before: ControlPlane, event: Notified, after: ControlPlane
 ) -> TriggerResult:
     """A controller with expectations has relisted its pods."""
-    if seen.stream != Pod.kind or seen.process not in CONTROLLERS_WITH_EXPECTATIONS:
+    if event.stream != Pod.kind or event.process not in CONTROLLERS_WITH_EXPECTATIONS:
         return False
-    return not before.is_watching(seen.process, Pod.kind) and (seen.process,)
+    return not before.is_watching(event.process, Pod.kind) and (event.process,)
 
 
-def _awaits_pod_events(plane: ControlPlane, name: ProcessName, stored: Set[str]) -> bool:
+def _awaits_pod_events(plane: ControlPlane, name: ProcessName, stored_uids: Set[str]) -> bool:
     """Return whether a pod event has yet to reach the controller, or its API server."""
     if plane.next_change(name, Pod.kind) is not None:
         return True
     cached = {each.obj.metadata.uid for each in plane.informers[Pod.kind][name].objects.values()}
-    return plane.is_behind(plane.connections[name]) and cached != stored
+    return plane.is_behind(plane.connections[name]) and cached != stored_uids
 
 
 @eventually(
@@ -117,18 +120,18 @@ def controller_expectations_eventually_clear(
             continue  # a DaemonSet with maxSurge replaces rejected pods without a pause
         memory: Any = None if process is None else process.memory
         has_relisted = isinstance(relisted, frozenset) and name in relisted
-        excused = {uid for uid, by_relist in missed if not by_relist or has_relisted}
+        exempt = {uid for uid, by_relist in missed if not by_relist or has_relisted}
         # An unanswered creation has not happened. A full quota keeps one in flight in every round.
         requests = (each.request for each in process.running.values()) if process else ()
         owners = (controller_of(each.obj) for each in requests if isinstance(each, Create))
-        excused |= {owner.uid for owner in owners if owner is not None}
+        exempt |= {owner.uid for owner in owners if owner is not None}
         for uid, expected in (memory or {}).items():
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
-            if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
-                waits = (
+            if uid not in exempt and (getattr(expected, "creations", 0) > 0 or gone):
+                awaited = (
                     f"{format_count(expected.creations, 'pod creation')} and "
                     f"{format_count(len(gone), 'pod deletion')} for owner {uid}"
                 )
                 yield with_subject(
-                    uid, f"{name} still expects {waits}, although its cache is up to date"
+                    uid, f"{name} still expects {awaited}, although its cache is up to date"
                 )

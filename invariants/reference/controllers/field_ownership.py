@@ -81,26 +81,33 @@ OWNED_CONDITIONS = {
 
 _TOP_LEVEL_PATHS = ("metadata", "spec", "status")
 _PER_ENTRY_PATHS = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
+"""The maps and lists in which each entry can have a different owner."""
 
 
 def _changes_to_unowned_fields(
-    was: Any, now: Any, owned: tuple[str, ...], prefix: str = ""
+    before: Any, after: Any, owned: tuple[str, ...], prefix: str = ""
 ) -> Iterator[str]:
     """Yield the paths outside ``owned`` at which two values differ."""
     fields = [
-        (e.key, getattr(was, e.name), getattr(now, e.name)) for e in field_codecs(was.__class__)
+        (e.key, getattr(before, e.name), getattr(after, e.name))
+        for e in field_codecs(before.__class__)
     ]
-    if was.rest is not now.rest:
-        keys = (key for key in {**was.rest, **now.rest} if key[:1].isalpha())
-        fields += [(key, was.rest.get(key), now.rest.get(key)) for key in keys]
+    # ``rest`` holds the API fields that the model has no attribute for.
+    if before.rest is not after.rest:
+        keys = (key for key in {**before.rest, **after.rest} if key[:1].isalpha())
+        fields += [(key, before.rest.get(key), after.rest.get(key)) for key in keys]
     for key, old, new in fields:
         if old is new or (path := prefix + key) in owned or old == new:
             continue
         if path in _TOP_LEVEL_PATHS and hasattr(old, "rest"):
             yield from _changes_to_unowned_fields(old, new, owned, f"{path}.")
         elif path in _PER_ENTRY_PATHS:
-            one, other = (dict.fromkeys(e) if isinstance(e, tuple) else e for e in (old, new))
-            paths = {f"{path}.{name}" for name, _ in {*one.items()} ^ {*other.items()}}
+            old_entries, new_entries = (
+                dict.fromkeys(e) if isinstance(e, tuple) else e for e in (old, new)
+            )
+            paths = {
+                f"{path}.{name}" for name, _ in {*old_entries.items()} ^ {*new_entries.items()}
+            }
             yield from sorted(paths.difference(owned))
         else:
             yield path
@@ -113,10 +120,10 @@ def _changes_to_unowned_fields(
     by=tuple(OWNED_FIELDS),
     only=Only(requests=(Update, UpdateStatus)),
 )
-def controller_updates_only_its_own_fields(nothing: None, seen: Asked) -> Iterator[str]:
+def controller_updates_only_its_own_fields(nothing: None, event: Asked) -> Iterator[str]:
     """A controller's update keeps the fields, finalizers and conditions that are not its own."""
-    request, view = seen.request, seen.view
-    owned = OWNED_FIELDS.get(seen.process.partition("#")[0])
+    request, view = event.request, event.view
+    owned = OWNED_FIELDS.get(event.process.partition("#")[0])
     if not owned or not isinstance(request, Update | UpdateStatus):
         return
     new: Any = request.obj
@@ -124,9 +131,11 @@ def controller_updates_only_its_own_fields(nothing: None, seen: Asked) -> Iterat
     if old is None or request.resource_version != view.resource_version(old):
         return  # it is based on a response
     for path in _changes_to_unowned_fields(old, new, owned):
-        yield f"{seen.sentence()}, and changes {path}, which is not the controller's"
-    if (types := OWNED_CONDITIONS.get(new.kind)) is not None:
-        was, now = (get_api_field(each.status, "conditions") or () for each in (old, new))
-        for each in () if was is now else was:
-            if each not in now and (name := get_api_field(each, "type")) not in types:
-                yield f"{seen.sentence()}, and overwrites another writer's condition {name}"
+        yield f"{event.sentence()}, and changes {path}, which is not the controller's"
+    if (owned_types := OWNED_CONDITIONS.get(new.kind)) is not None:
+        old_conditions, conditions = (
+            get_api_field(each.status, "conditions") or () for each in (old, new)
+        )
+        for each in () if old_conditions is conditions else old_conditions:
+            if each not in conditions and (name := get_api_field(each, "type")) not in owned_types:
+                yield f"{event.sentence()}, and overwrites another writer's condition {name}"

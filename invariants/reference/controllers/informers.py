@@ -41,12 +41,13 @@ def informer_relist_is_never_older_than_cache(
     """While a process runs, a relist is never older than the state that its informer has seen."""
     if isinstance(action, Relist):
         process, stream = split_informer_name(action.informer)
-        was = before.informers[stream][process].position
-        now = after.informers[stream][process].position
-        if now < was:
+        old_version = before.informers[stream][process].position
+        new_version = after.informers[stream][process].position
+        if new_version < old_version:
             yield (
-                f"the {stream} informer of {process} relisted at resourceVersion {now}, although "
-                f"it had already seen resourceVersion {was}"
+                f"the {stream} informer of {process} relisted "
+                f"at resourceVersion {new_version}, although "
+                f"it had already seen resourceVersion {old_version}"
             )
 
 
@@ -63,13 +64,13 @@ def informer_notifies_handlers_once_per_change(
     This includes deletions.
     """
     for notification in observed:
-        was = before.informers[notification.stream][notification.process].objects
-        now = after.informers[notification.stream][notification.process].objects
-        if _is_single_matching_event(was, now, notification):
+        old_cache = before.informers[notification.stream][notification.process].objects
+        new_cache = after.informers[notification.stream][notification.process].objects
+        if _is_single_matching_event(old_cache, new_cache, notification):
             continue
         changed = {
             key: (None if old is None else old.obj, None if new is None else new.obj)
-            for key, old, new in now.objects.changes_from(was.objects)
+            for key, old, new in new_cache.objects.changes_from(old_cache.objects)
         }
         for event in notification.events:
             key = (
@@ -93,10 +94,10 @@ def informer_notifies_handlers_once_per_change(
 
 
 def _is_single_matching_event(
-    was: InformerCache, now: InformerCache, notification: Notified
+    old_cache: InformerCache, new_cache: InformerCache, notification: Notified
 ) -> bool:
     """Return whether one object changed and one event holds those very values: the usual case."""
-    changes = now.objects.changes_from(was.objects)
+    changes = new_cache.objects.changes_from(old_cache.objects)
     if (
         len(changes) != 1
         or len(notification.events) != 1
@@ -132,35 +133,38 @@ def reconcile_needs_leader_synced_cache_and_free_key(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
     """A reconcile starts only in the leader, once every informer has listed, and once per key."""
-    seen = observed[0]
-    process = before.processes[seen.process]
+    event = observed[0]
+    process = before.processes[event.process]
+    # ``until`` is the end of its leadership, or None if it is not the leader.
     if process.candidacy is not None and process.candidacy.until is None:
-        yield f"{seen.sentence()}, although it is not the leader"
+        yield f"{event.sentence()}, although it is not the leader"
     for each in process.running.values() if process.running else ():
-        if each.key == seen.key and not each.beside:
-            yield f"{seen.sentence()}, although another worker is still reconciling that key"
+        # A program with ``beside`` runs outside the work queue, and does not hold the key.
+        if each.key == event.key and not each.beside:
+            yield f"{event.sentence()}, although another worker is still reconciling that key"
     for stream, watchers in (
         before.informers.items() if was_fault_injected(before, "crash api server") else ()
     ):
-        informer = watchers.get(seen.process)
+        informer = watchers.get(event.process)
         if informer is not None and not informer.position:
-            yield f"{seen.sentence()} before its {stream} informer has synced"
+            yield f"{event.sentence()} before its {stream} informer has synced"
 
 
 @eventually("kube", source="client-go reflector: the store catches up", within=rounds_to_converge)
 def informer_caches_converge(plane: ControlPlane) -> Iterator[str]:
     """Every informer of a running process eventually shows exactly the stored objects."""
     for kind, processes in plane.informers.items():
+        # A stream named KIND@NODE belongs to a kubelet, and has only that node's objects.
         if "@" in kind or kind == ALL_KINDS_STREAM:
             continue
         for name, informer in processes.items():
             if not is_process_up(plane, name) or _has_pending_events(plane, name, kind):
                 continue
             for key, cached in informer.objects.items():
-                now = plane.object(kind, key)
-                if now is None:
+                stored = plane.object(kind, key)
+                if stored is None:
                     yield f"the cache of {name} still has the deleted {kind} {key}"
-                elif now != cached.obj:
+                elif stored != cached.obj:
                     yield f"the cache of {name} still has a stale copy of {kind} {key}"
             missing = len(plane.objects(kind)) - len(informer.objects)
             if missing > 0:
@@ -202,11 +206,11 @@ def _caches_other_uid(plane: ControlPlane, key: str, uid: str) -> bool:
     "kube", start=lambda plane: False, sees=(ApiEvent,), only=Only(verbs=("created",)), of=("Pod",)
 )
 def pod_name_was_reused(
-    has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    has_happened: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether a pod was ever created while a cache showed a deleted pod of the same name."""
-    is_fresh = seen.verb == "created" and seen.kind == "Pod"
-    return has_been or (is_fresh and _caches_other_uid(after, seen.key, seen.uid))
+    is_new_pod = event.verb == "created" and event.kind == "Pod"
+    return has_happened or (is_new_pod and _caches_other_uid(after, event.key, event.uid))
 
 
 @sometimes(
@@ -215,22 +219,22 @@ def pod_name_was_reused(
     ghosts=(pod_name_was_reused,),
     when=read_no_state,
 )
-def informer_shows_old_pod_of_reused_name(plane: ControlPlane, taken_over: bool) -> bool:
+def informer_shows_old_pod_of_reused_name(plane: ControlPlane, was_reused: bool) -> bool:
     """A cache shows a deleted pod whose name a new pod now has."""
-    return taken_over
+    return was_reused
 
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=("Pod",))
 def a_pod_got_ready_unseen(
-    has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    has_happened: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether a pod ever became ready while a disconnected informer did not know of it."""
-    if has_been or seen.kind != "Pod" or seen.verb != "updated":
-        return has_been
-    if is_ready(seen.before) or not is_ready(seen.obj):
-        return has_been
+    if has_happened or event.kind != "Pod" or event.verb != "updated":
+        return has_happened
+    if is_ready(event.before) or not is_ready(event.obj):
+        return has_happened
     informers = after.informers.get("Pod", {}).values()
-    return any(not each.connected and seen.key not in each.objects for each in informers)
+    return any(not each.connected and event.key not in each.objects for each in informers)
 
 
 @sometimes(

@@ -2,7 +2,8 @@
 
 Source: client-go ``tools/leaderelection``. A process leads if it believes that it does; it holds
 the Lease if the API says so. The two can differ when a response is slow, which no client can
-prevent. There is no fencing, so the writes of a deposed leader are accepted (anomaly K1).
+prevent. There is no fencing, so the writes of a deposed leader are accepted. Anomaly K1 is this
+case: a delayed response to a renewal leaves two leaders at once.
 """
 
 from __future__ import annotations
@@ -46,10 +47,10 @@ MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD
 
 def _concurrent_leaders(plane: ControlPlane) -> Iterator[tuple[ElectionState, ...]]:
     """Yield the leaders of each component that has more than one."""
-    found: dict[str, list[ElectionState]] = {}
+    by_component: dict[str, list[ElectionState]] = {}
     for leader in leaders(plane):
-        found.setdefault(leader.component, []).append(leader)
-    return (tuple(each) for each in found.values() if len(each) > 1)
+        by_component.setdefault(leader.component, []).append(leader)
+    return (tuple(each) for each in by_component.values() if len(each) > 1)
 
 
 def _join_leader_names(rivals: tuple[ElectionState, ...]) -> str:
@@ -58,6 +59,7 @@ def _join_leader_names(rivals: tuple[ElectionState, ...]) -> str:
 
 def _is_leader_overlap_explained(plane: ControlPlane, rivals: tuple[ElectionState, ...]) -> bool:
     """Return whether one of these leaders had a slow response, or misses its renew deadline."""
+    # Its next attempt (``again``) is at its deadline (``until``), so it has stopped renewing.
     if MISS_DEADLINE_FAULT in plane.config.faults and any(e.again == e.until for e in rivals):
         return True
     return any(each.response_delay > MAX_SAFE_RESPONSE_DELAY for each in rivals)
@@ -95,11 +97,11 @@ def _components_with_late_leaders(plane: ControlPlane) -> frozenset[str]:
 
 @ghost("kube", start=_components_with_late_leaders, sees=(OfElection,))
 def a_leader_is_late(
-    components: frozenset[str], before: ControlPlane, seen: OfElection, after: ControlPlane
+    components: frozenset[str], before: ControlPlane, event: OfElection, after: ControlPlane
 ) -> frozenset[str]:
     """The components with a leader whose Lease response was slow, or that misses its deadline."""
-    now = _components_with_late_leaders(after)
-    return components if now == components else now
+    current = _components_with_late_leaders(after)
+    return components if current == components else current
 
 
 @always(
@@ -113,10 +115,10 @@ def a_leader_is_late(
 def leader_is_always_unique(plane: ControlPlane) -> Iterator[str]:
     """A component has at most one leader at any time."""
     for rivals in _concurrent_leaders(plane) if plane.config.controller_replicas > 1 else ():
-        ends = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
+        deadlines = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
         yield with_subject(
             rivals[0].component,
-            f"{_join_leader_names(rivals)} are both leader at t={plane.clock} s ({ends})",
+            f"{_join_leader_names(rivals)} are both leader at t={plane.clock} s ({deadlines})",
         )
 
 
@@ -142,18 +144,19 @@ class LeaseHolders:
 
 @trigger("kube", sees=(ApiEvent,), of=(Lease.kind,))
 def lease_changed_hands_during_work(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A Lease is written while another replica believes that it leads or has a write in flight."""
-    if seen.kind != Lease.kind or not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
+    if event.kind != Lease.kind or not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
         return False
-    component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
-    holder = seen.obj.spec.holder_identity.rpartition("_")[0]
+    component = event.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
+    # The identity is the process name, an underscore and a suffix.
+    holder = event.obj.spec.holder_identity.rpartition("_")[0]
     if not is_leader_election_enabled(after) or not has_process(after, holder):
         return bool(holder) and (component,)  # a user wrote the Lease, or released it
     is_in_flight = after.sent or any(server.handling for server in after.servers.values())
     is_handover = (
-        seen.before is None or seen.before.spec.holder_identity != seen.obj.spec.holder_identity
+        event.before is None or event.before.spec.holder_identity != event.obj.spec.holder_identity
     )
     has_rival = any(each.component == component and each.name != holder for each in leaders(before))
     return bool(has_rival or (is_in_flight and is_handover)) and (component,)
@@ -169,25 +172,25 @@ def lease_changed_hands_during_work(
     needs=has_leader_election,
 )
 def deposed_leader_never_writes(
-    deposed: LeaseHolders, seen: ApiEvent
+    state: LeaseHolders, event: ApiEvent
 ) -> Generator[str, None, LeaseHolders]:
     """A process makes no write after another process has acquired its Lease."""
-    if seen.kind == Lease.kind:
-        if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
-            return deposed
-        component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
-        holder = seen.obj.spec.holder_identity.rpartition("_")[0]
-        return LeaseHolders(deposed.holders.set(component, holder), deposed.writes)
-    holder = deposed.holders.get(component_name_of(ProcessName(seen.by)), "")
-    if holder in ("", seen.by):
-        return deposed
-    deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
+    if event.kind == Lease.kind:
+        if not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
+            return state
+        component = event.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
+        holder = event.obj.spec.holder_identity.rpartition("_")[0]
+        return LeaseHolders(state.holders.set(component, holder), state.writes)
+    holder = state.holders.get(component_name_of(ProcessName(event.by)), "")
+    if holder in ("", event.by):
+        return state
+    state = LeaseHolders(state.holders, state.writes + 1)
     yield with_subject(
-        component_name_of(ProcessName(seen.by)),
-        f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
-        f"leader so far: {deposed.writes})",
+        component_name_of(ProcessName(event.by)),
+        f"{event.sentence()}, although {holder} now holds the leader Lease (writes by a former "
+        f"leader so far: {state.writes})",
     )
-    return deposed
+    return state
 
 
 ELECTION_ROUNDS = 5
@@ -202,8 +205,8 @@ def leader_election_eventually_stabilizes(
 ) -> Generator[str, None, tuple[str, ...]]:
     """Each replicated component eventually has a stable leader."""
     found = leaders(plane)
-    led = {each.component for each in found}
-    for component in sorted({each.component for each in election_candidates(plane)} - led):
+    with_leader = {each.component for each in found}
+    for component in sorted({each.component for each in election_candidates(plane)} - with_leader):
         yield f"{component} has no leader"
     return tuple(each.identity for each in found)
 
@@ -243,8 +246,8 @@ def _leader_standby_pairs(plane: ControlPlane) -> Iterator[tuple[ElectionState, 
 def lease_renewal_seen_by_standby_before_leader(plane: ControlPlane) -> bool:
     """A standby has observed a Lease renewal whose response the leader has not received."""
     return any(
-        other.resource_version > lead.resource_version
-        for lead, other in _leader_standby_pairs(plane)
+        standby.resource_version > leader.resource_version
+        for leader, standby in _leader_standby_pairs(plane)
     )
 
 
@@ -252,8 +255,8 @@ def lease_renewal_seen_by_standby_before_leader(plane: ControlPlane) -> bool:
 def lease_expires_before_leader_renew_deadline(plane: ControlPlane) -> bool:
     """A standby will acquire the Lease before the leader's renew deadline passes."""
     return any(
-        other.record == lead.record and other.observed + LEASE_DURATION < (lead.until or 0)
-        for lead, other in _leader_standby_pairs(plane)
+        standby.record == leader.record and standby.observed + LEASE_DURATION < (leader.until or 0)
+        for leader, standby in _leader_standby_pairs(plane)
     )
 
 
@@ -275,6 +278,7 @@ def controller_leader_has_several_queued_keys(plane: ControlPlane) -> bool:
 @sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_renew_deadlines)
 def leader_with_queued_keys_stopped_renewing(plane: ControlPlane) -> bool:
     """A leader with several queued keys has stopped renewing its Lease."""
+    # Its next attempt (``again``) is at the end of its leadership (``until``).
     return any(each.again == each.until for each in _leaders_with_backlog(plane))
 
 

@@ -66,32 +66,38 @@ LEVEL_TRIGGERED_CONTROLLERS = (
 
 
 def _is_missed_upstream(
-    plane: ControlPlane, name: str, first: ApiEvent, unhandled: frozenset[str] | None
+    plane: ControlPlane, name: str, first_write: ApiEvent, unhandled: frozenset[str] | None
 ) -> bool:
     """Return whether the real controller also omits this write until its next sync.
 
     The disruption controller reads the scale of workloads but does not watch them. The StatefulSet
-    controller is not triggered by claims (anomaly C10) or by orphaned ControllerRevisions.
+    controller is not triggered by orphaned ControllerRevisions or by claims (anomaly C10: it never
+    recreates a pod that waits for its old claim to be deleted).
 
     ``unhandled`` holds the keys with an event that has no handler, or is None if they are unknown.
     """
     if name == "disruption-controller":
-        return not isinstance(first.obj.spec.min_available, int)
+        return not isinstance(first_write.obj.spec.min_available, int)
     if name == "daemonset-controller":
         return any(may_have_missed_node_update(plane, each) for each in plane.objects("DaemonSet"))
     if name == "cronjob-controller":  # the deletion of an orphaned Job triggers no sync
-        return is_history_cleanup(first) or first.key in (unhandled or ())
+        return is_history_cleanup(first_write) or first_write.key in (unhandled or ())
     if name == "endpointslice-controller":  # deleting or relabelling a node triggers no sync
-        return unhandled is None or managing_service_key(first.obj) in unhandled
+        return unhandled is None or managing_service_key(first_write.obj) in unhandled
     if name != "statefulset-controller":
         return False
-    if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
+    if (
+        first_write.kind == "StatefulSet"
+        and first_write.obj.metadata.deletion_timestamp is not None
+    ):
         return True
     has_claims = any(
         each.spec.volume_claim_templates and (unhandled is None or key_of(each) in unhandled)
         for each in plane.objects("StatefulSet")
     )
-    return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
+    return has_claims and (
+        first_write.kind == "PersistentVolumeClaim" or first_write.verb == "created"
+    )
 
 
 @transition(
@@ -110,9 +116,9 @@ def idle_controller_writes_nothing_on_restart(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    asleep: MissedKeys,
+    missed: MissedKeys,
     unseen: frozenset[str] = frozenset(),
-    excuses: ExcusedKeys | None = None,
+    unhandled_keys: ExcusedKeys | None = None,
     deferred: MissedKeys = frozenset(),
     adopted: ExcusedSubjects = False,
 ) -> Iterator[str]:
@@ -128,26 +134,28 @@ def idle_controller_writes_nothing_on_restart(
     # served clusters run different controllers under the same names
     if has_process(before, CLIENTS_PROCESS):
         return
-    for each in (*DEFAULT_CONTROLLERS, *OPTIONAL_CONTROLLERS):
+    for controller in (*DEFAULT_CONTROLLERS, *OPTIONAL_CONTROLLERS):
         if (
-            each.name in LEVEL_TRIGGERED_CONTROLLERS
-            and has_process(before, each.name)
-            and is_idle(before, each)
-            and all(name != each.name for name, _ in asleep | deferred)
+            controller.name in LEVEL_TRIGGERED_CONTROLLERS
+            and has_process(before, controller.name)
+            and is_idle(before, controller)
+            and all(name != controller.name for name, _ in missed | deferred)
         ):
-            changes = run_trial_restart(each, before, turns=1).changes
-            for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
-                unhandled = None if excuses is None else excuses.get(each.name)
-                if _is_missed_upstream(before, each.name, seen, unhandled):
+            changes = run_trial_restart(controller, before, turns=1).changes
+            # Only the first write is judged, and none if any of them is of the unwatched kind.
+            for change in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
+                unhandled = None if unhandled_keys is None else unhandled_keys.get(controller.name)
+                if _is_missed_upstream(before, controller.name, change, unhandled):
                     continue
-                if each.name == "job-controller" and may_overlook_finalizer(before, adopted):
+                if controller.name == "job-controller" and may_overlook_finalizer(before, adopted):
                     continue
-                if each.name == "statefulset-controller" and unseen:
-                    owner = controller_of(seen.obj)
-                    if seen.uid in unseen or (owner is not None and owner.uid in unseen):
+                if controller.name == "statefulset-controller" and unseen:
+                    owner = controller_of(change.obj)
+                    if change.uid in unseen or (owner is not None and owner.uid in unseen):
                         continue
-                write = f"{seen.kind} {seen.key} {seen.verb}"
+                write = f"{change.kind} {change.key} {change.verb}"
                 yield (
-                    f"{each.name} is idle but has unfinished work; after a restart it would make "
+                    f"{controller.name} is idle but has unfinished "
+                    f"work; after a restart it would make "
                     f"this write: {write}"
                 )

@@ -95,6 +95,7 @@ def _controller_name(process: str) -> str:
     """Return the name under which a process appears in the tables of this module."""
     if process.startswith(KUBELET_PREFIX):
         return KUBELET_PREFIX
+    # Replicas and further instances of a controller have a suffix.
     return process.partition("#")[0].removesuffix("-2").removesuffix("-3")
 
 
@@ -134,8 +135,8 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
             return True
         case "daemonset-controller", "ControllerRevision":
             revision = old or obj
-            owner, named_for = controller_of(revision), revision.metadata.name.rpartition("-")[0]
-            is_foreign = owner is None or owner.name != named_for
+            owner, name_prefix = controller_of(revision), revision.metadata.name.rpartition("-")[0]
+            is_foreign = owner is None or owner.name != name_prefix
             return event.type == "DELETED" and (
                 is_foreign or not _has_cached_owner(plane, name, revision, "DaemonSet")
             )
@@ -159,6 +160,7 @@ def _has_cached_owner(plane: ControlPlane, name: ProcessName, obj: Any, kind: st
 
 
 ExcusedKeys = FrozenMap[ProcessName, frozenset[str]]
+"""By process, the work queue keys that are exempt from the checks until their next sync."""
 
 
 @ghost(
@@ -168,46 +170,52 @@ ExcusedKeys = FrozenMap[ProcessName, frozenset[str]]
     only=Only(verbs=("deleted",)),
 )
 def keys_with_unhandled_events(
-    excuses: ExcusedKeys,
+    excused_keys: ExcusedKeys,
     before: ControlPlane,
-    seen: Notified | ReconcileBegan | ApiEvent,
+    observation: Notified | ReconcileBegan | ApiEvent,
     after: ControlPlane,
 ) -> ExcusedKeys:
     """For each default controller, the keys not synced since a change that it may never handle.
 
     A process is listed once an event has shown that it runs the default controller.
     """
-    if isinstance(seen, ReconcileBegan):
-        keys = excuses.get(seen.process)
+    if isinstance(observation, ReconcileBegan):
+        keys = excused_keys.get(observation.process)
         return (
-            excuses.set(seen.process, keys - {seen.key}) if keys and seen.key in keys else excuses
+            excused_keys.set(observation.process, keys - {observation.key})
+            if keys and observation.key in keys
+            else excused_keys
         )
-    if isinstance(seen, ApiEvent):
-        if seen.verb != "deleted" or seen.kind not in after.informers:
-            return excuses
-        for name, informer in after.informers[seen.kind].items():
-            shown = informer.objects.get(seen.key)
-            if name in excuses and (shown is None or shown.obj.metadata.uid != seen.uid):
-                excuses = _excuse_all_keys(excuses, after, name)  # a relist would not report it
-        return excuses
-    name, role = seen.process, _controller_name(seen.process)
-    if name not in excuses:
+    if isinstance(observation, ApiEvent):
+        if observation.verb != "deleted" or observation.kind not in after.informers:
+            return excused_keys
+        for name, informer in after.informers[observation.kind].items():
+            cached = informer.objects.get(observation.key)
+            if name in excused_keys and (
+                cached is None or cached.obj.metadata.uid != observation.uid
+            ):
+                excused_keys = _excuse_all_keys(
+                    excused_keys, after, name
+                )  # a relist would not report it
+        return excused_keys
+    name, base_name = observation.process, _controller_name(observation.process)
+    if name not in excused_keys:
         if (
-            role not in QUEUE_KEY_KINDS
-            or seen.controller is None
-            or not is_built_in_controller(seen.controller)
+            base_name not in QUEUE_KEY_KINDS
+            or observation.controller is None
+            or not is_built_in_controller(observation.controller)
         ):
-            return excuses
-        excuses = excuses.set(name, frozenset())
-    for event in seen.events if role in _CONTROLLERS_LACKING_HANDLERS else ():
+            return excused_keys
+        excused_keys = excused_keys.set(name, frozenset())
+    for event in observation.events if base_name in _CONTROLLERS_LACKING_HANDLERS else ():
         if not _is_unhandled_upstream(after, name, event):
             continue
         affected = _affected_keys(after, name, event)
         if affected is None:
-            return _excuse_all_keys(excuses, after, name)
-        if not affected <= excuses[name]:
-            excuses = excuses.set(name, excuses[name] | affected)
-    return excuses
+            return _excuse_all_keys(excused_keys, after, name)
+        if not affected <= excused_keys[name]:
+            excused_keys = excused_keys.set(name, excused_keys[name] | affected)
+    return excused_keys
 
 
 def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) -> set[str] | None:
@@ -216,8 +224,8 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
     def cached(kind: str) -> list[Any]:
         return [each.obj for each in plane.informers[kind][name].objects.values()]
 
-    role, meta = _controller_name(name), event.obj.metadata
-    if (role, event.kind) == ("statefulset-controller", "PersistentVolumeClaim"):
+    base_name, meta = _controller_name(name), event.obj.metadata
+    if (base_name, event.kind) == ("statefulset-controller", "PersistentVolumeClaim"):
         prefix = key_of(event.obj).rpartition("-")[0]
         return {
             key_of(each)
@@ -226,7 +234,7 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
             if prefix
             == f"{each.metadata.namespace}/{claim['metadata']['name']}-{each.metadata.name}"
         }
-    if (role, event.kind) == ("endpointslice-controller", "Node"):
+    if (base_name, event.kind) == ("endpointslice-controller", "Node"):
         zone = meta.labels.get(ZONE_LABEL)
         if event.type == "MODIFIED" and event.old.metadata.labels.get(ZONE_LABEL) == zone:
             return set()
@@ -235,11 +243,14 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
     return None
 
 
-def _excuse_all_keys(excuses: ExcusedKeys, plane: ControlPlane, name: ProcessName) -> ExcusedKeys:
+def _excuse_all_keys(
+    excused_keys: ExcusedKeys, plane: ControlPlane, name: ProcessName
+) -> ExcusedKeys:
+    """Exempt every key in the process's cache from the checks until its next sync."""
     caches = (
         plane.informers[kind][name].objects for kind in QUEUE_KEY_KINDS[_controller_name(name)]
     )
-    return excuses.set(name, frozenset(key for cache in caches for key in cache.objects))
+    return excused_keys.set(name, frozenset(key for cache in caches for key in cache.objects))
 
 
 def _is_ready_for_check(plane: ControlPlane, name: ProcessName) -> bool:
@@ -259,16 +270,16 @@ def _is_ready_for_check(plane: ControlPlane, name: ProcessName) -> bool:
     )
 
 
-def _waits_without_event(role: str, process: Process, view: View, key: Any) -> bool:
+def _waits_without_event(base_name: str, process: Process, view: View, key: Any) -> bool:
     """Return whether the key waits for something that the controller gets no event for."""
-    memory, kinds = process.memory, QUEUE_KEY_KINDS[role]
-    if role in GARBAGE_COLLECTORS:
+    memory, kinds = process.memory, QUEUE_KEY_KINDS[base_name]
+    if base_name in GARBAGE_COLLECTORS:
         obj = view.get(key.kind, key.key)
         return obj is None or any(o.kind not in view.kinds for o in obj.metadata.owner_references)
     obj = view.get(kinds[0], key) if kinds else None
     if obj is None:
         return False
-    match role:
+    match base_name:
         case (
             "scheduler"
         ):  # scheduler_requeues_on_event_before_periodic_flush checks unschedulable pods
@@ -292,11 +303,13 @@ def is_history_cleanup(write: ApiEvent) -> bool:
     return is_deletion and terminal_condition(write.obj.status) is not None
 
 
-def _is_deferred_upstream(role: str, write: ApiEvent, has_timer: bool) -> bool:
+def _is_deferred_upstream(base_name: str, write: ApiEvent, has_timer: bool) -> bool:
     """Return whether the real controller also leaves this write to a later sync."""
-    if role == "cronjob-controller":
+    if base_name == "cronjob-controller":
         return is_history_cleanup(write)
-    if role == "daemonset-controller":  # it requeues after the whole backoff, not the remainder
+    if (
+        base_name == "daemonset-controller"
+    ):  # it requeues after the whole backoff, not the remainder
         return has_timer and write.kind == "Pod" and write.obj.status.phase == "Failed"
     return False
 
@@ -305,47 +318,50 @@ def _find_unqueued_work(
     plane: ControlPlane,
     name: ProcessName,
     excused: frozenset[str],
-    asleep: MissedKeys,
+    missed: MissedKeys,
     events: Iterable[WatchEvent] | None = None,
 ) -> Iterator[str]:
     """Describe each unqueued key whose sync would write; all keys, or those near ``events``."""
-    role, controller, process = (
+    base_name, controller, process = (
         _controller_name(name),
         built_in_controller(name),
         plane.processes[name],
     )
     view = plane.view(controller)
     keys: list[Hashable] = [
-        key for kind in QUEUE_KEY_KINDS[role] for key in view.cache(kind).objects
+        key for kind in QUEUE_KEY_KINDS[base_name] for key in view.cache(kind).objects
     ]
     if events is None:
-        for kind in () if QUEUE_KEY_KINDS[role] else view.kinds:
+        for kind in () if QUEUE_KEY_KINDS[base_name] else view.kinds:
             keys += keys_enqueued_on_add(controller, view, kind, view.cache(kind).objects)
-    elif role == QUOTA_CONTROLLER:  # other changes to the usage wait for its resync
+    elif base_name == QUOTA_CONTROLLER:  # other changes to the usage wait for its resync
         freed = {each.obj.metadata.namespace for each in events if _frees_quota(each)}
         keys = [key for key in keys if str(key).partition("/")[0] in freed]
-    elif not QUEUE_KEY_KINDS[role]:
+    elif not QUEUE_KEY_KINDS[base_name]:
         for each in events:
             keys += keys_enqueued_on_add(controller, view, each.kind, (each.key,))
+    # ``later`` holds the delayed keys, as (due time, key).
     timers = {key: due - view.now for due, key in process.later}
     for key in dict.fromkeys(keys):
         timer = timers.get(key)
-        if key in process.queue or key in excused or (name, str(key)) in asleep:
+        if key in process.queue or key in excused or (name, str(key)) in missed:
             continue
-        if timer is not None and (timer <= MAX_RETRY_DELAY or role in POLLING_CONTROLLERS):
+        if timer is not None and (timer <= MAX_RETRY_DELAY or base_name in POLLING_CONTROLLERS):
             continue
-        if _waits_without_event(role, process, view, key):
+        if _waits_without_event(base_name, process, view, key):
             continue
         write = first_write_of_sync(controller, plane, key)
-        if write is not None and not _is_deferred_upstream(role, write, timer is not None):
-            when = "is not queued" if timer is None else f"is not due for another {timer} s"
+        if write is not None and not _is_deferred_upstream(base_name, write, timer is not None):
+            queue_state = "is not queued" if timer is None else f"is not due for another {timer} s"
             yield (
-                f"{key} {when}, although its reconcile would make this write now: {write.kind} "
+                f"{key} {queue_state}, although its reconcile "
+                f"would make this write now: {write.kind} "
                 f"{write.key} {write.verb}"
             )
 
 
 def _frees_quota(event: WatchEvent) -> bool:
+    """Return whether the event lowers the usage of a ResourceQuota."""
     if event.kind != "Pod":
         return event.type == "DELETED" and event.kind != "ResourceQuota"
     was_counted = event.old is not None and not is_terminal(event.old)
@@ -364,27 +380,29 @@ def controller_enqueues_event_that_needs_reconcile(
     action: Action,
     after: ControlPlane,
     observed: tuple[Notified, ...],
-    excuses: ExcusedKeys,
-    asleep: MissedKeys,
+    excused_keys: ExcusedKeys,
+    missed: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
     """An event leaves a controller's work queue empty only if no reconcile would write.
 
     Events that the real controller has no handler for are exempt.
     """
-    seen = observed[-1]
-    name = seen.process
-    if after.processes[name].queue not in IDLE_QUEUES or name not in excuses:
+    event = observed[-1]
+    name = event.process
+    if after.processes[name].queue not in IDLE_QUEUES or name not in excused_keys:
         return
     if (
         _controller_name(name) != QUOTA_CONTROLLER
-        and after.next_change(name, seen.stream) is not None
+        and after.next_change(name, event.stream) is not None
     ):
         return  # the usual reason why it is not checked
     if not _is_ready_for_check(after, name):
         return
-    for work in _find_unqueued_work(after, name, excuses[name], asleep | deferred, seen.events):
-        yield f"{seen.sentence()}, but {work}"
+    for work in _find_unqueued_work(
+        after, name, excused_keys[name], missed | deferred, event.events
+    ):
+        yield f"{event.sentence()}, but {work}"
 
 
 @transition(
@@ -398,8 +416,8 @@ def controller_requeues_time_based_work(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    excuses: ExcusedKeys,
-    asleep: MissedKeys,
+    excused_keys: ExcusedKeys,
+    missed: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
     """As time passes, every key whose reconcile would write is in the work queue.
@@ -408,7 +426,7 @@ def controller_requeues_time_based_work(
     """
     if before.clock // CHECK_INTERVAL == after.clock // CHECK_INTERVAL:
         return
-    for name, excused in excuses.items():
+    for name, excused in excused_keys.items():
         if _controller_name(name) != QUOTA_CONTROLLER and _is_ready_for_check(after, name):
-            for work in _find_unqueued_work(after, name, excused, asleep | deferred):
+            for work in _find_unqueued_work(after, name, excused, missed | deferred):
                 yield f"{name} has seen every change at t={after.clock} s, but {work}"

@@ -63,8 +63,8 @@ def _may_be_unaware_of_dependent(plane: ControlPlane, obj: Any) -> bool:
     reference = controller_of(obj)
     if reference and reference.uid not in (e.metadata.uid for e in plane.objects(reference.kind)):
         return True  # the owner's deletion clears its expectations, even during a sync
-    is_supplied = any(key_of(each) == key_of(obj) for each in (*config.objects, *config.edits))
-    return is_supplied or was_fault_injected(plane, *config.faults)
+    is_from_config = any(key_of(each) == key_of(obj) for each in (*config.objects, *config.edits))
+    return is_from_config or was_fault_injected(plane, *config.faults)
 
 
 @transition(
@@ -82,22 +82,22 @@ def controller_creates_no_duplicate_dependents(
     object that is not in the cache yet is exempt after a fault, an expectations timeout, or the
     deletion of its owner.
     """
-    for seen in observed:
+    for event in observed:
         if (
-            not isinstance(seen.request, Create)
-            or component_name_of(seen.process) not in REACTIVE_CONTROLLERS
+            not isinstance(event.request, Create)
+            or component_name_of(event.process) not in REACTIVE_CONTROLLERS
         ):
             continue
-        new = seen.request.obj
+        new = event.request.obj
         purpose, owner = _dependent_purpose(new), controller_of(new)
-        if purpose is None or owner is None or new.kind not in seen.view.kinds:
+        if purpose is None or owner is None or new.kind not in event.view.kinds:
             continue
         for other in after.objects(new.kind):
             if controller_of(other) != owner or key_of(other) == key_of(new):
                 continue
             if _dependent_purpose(other) != purpose:
                 continue
-            cached = seen.view.get(new.kind, key_of(other))
+            cached = event.view.get(new.kind, key_of(other))
             if cached is None:
                 prefix = new.metadata.generate_name
                 is_own = prefix and other.metadata.generate_name == prefix
@@ -106,6 +106,6 @@ def controller_creates_no_duplicate_dependents(
             elif controller_of(cached) != owner or _dependent_purpose(cached) != purpose:
                 continue
             yield (
-                f"{seen.sentence()}, although {owner.kind} {owner.name} already has {other.kind} "
+                f"{event.sentence()}, although {owner.kind} {owner.name} already has {other.kind} "
                 f"{key_of(other)} for the same purpose"
             )

@@ -47,7 +47,7 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=CHECKED_CONTROLLERS,
 )
-def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]:
+def controller_sends_no_noop_update(nothing: None, event: Asked) -> Iterator[str]:
     """A controller sends no update that changes nothing, and timestamps each condition transition.
 
     Nor does it send a status update that changes only the transition times of conditions.
@@ -55,7 +55,7 @@ def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]
     There are two exceptions. A PodDisruptionBudget that cannot be computed reports that in every
     sync, and one empty EndpointSlice may overwrite another.
     """
-    request, view = seen.request, seen.view
+    request, view = event.request, event.view
     if not isinstance(request, Update | UpdateStatus) or request.obj.kind not in view.kinds:
         return
     obj: Any = request.obj
@@ -67,21 +67,21 @@ def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]
         and obj.kind != PodDisruptionBudget.kind
         and not _replaces_empty_slice(view, obj)
     ):
-        yield f"{seen.sentence()}, but the update changes nothing"
+        yield f"{event.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
         if obj.status != cached.status and _without_transition_times(
             obj.status
         ) == _without_transition_times(cached.status):
-            yield f"{seen.sentence()}, but the update changes only a lastTransitionTime"
-        before = {each.type: each for each in getattr(cached.status, "conditions", ())}
+            yield f"{event.sentence()}, but the update changes only a lastTransitionTime"
+        old_conditions = {each.type: each for each in getattr(cached.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
             if (obj.kind, each.type) == ("Deployment", "ReplicaFailure"):
                 continue  # copied from a ReplicaSet, with its timestamp
-            old, since = before.get(each.type), each.last_transition_time
-            if (old is None or old.status != each.status) and since != view.now:
+            old, changed_at = old_conditions.get(each.type), each.last_transition_time
+            if (old is None or old.status != each.status) and changed_at != view.now:
                 yield (
-                    f"{seen.sentence()}: condition {each.type} changes at t={view.now} s, but its "
-                    f"lastTransitionTime is {since}"
+                    f"{event.sentence()}: condition {each.type} changes at t={view.now} s, but its "
+                    f"lastTransitionTime is {changed_at}"
                 )
 
 
@@ -112,31 +112,31 @@ UpdateBaseObjects = FrozenMap[str, Any]
     only=Only(requests=(Update,)),
 )
 def no_lost_update(
-    based: UpdateBaseObjects, seen: Asked | ApiEvent
+    bases: UpdateBaseObjects, event: Asked | ApiEvent
 ) -> Generator[str, None, UpdateBaseObjects]:
     """An update without a resourceVersion does not revert spec changes that its writer has not
     seen.
 
     The API server never rejects such an update, so the writer must ensure this.
     """
-    request = seen.request
+    request = event.request
     if type(request) is not Update or request.resource_version is not None:
-        return based
-    if isinstance(seen, Asked):
+        return bases
+    if isinstance(event, Asked):
         kind, key = request.obj.kind, key_of(request.obj)
-        read = seen.view.get(kind, key) if kind in seen.view.kinds else None
-        return based if read is None else based.set(f"{seen.process} {kind} {key}", read)
-    writer = f"{seen.by} {seen.kind} {seen.key}"
-    read = based.get(writer)
-    if read is None or not hasattr(seen.before, "spec") or seen.verb == "deleted":
-        return based
-    for name, old, concurrent in _changed_fields(read.spec, seen.before.spec):
-        if (name, concurrent, old) in _changed_fields(seen.before.spec, seen.obj.spec):
+        base = event.view.get(kind, key) if kind in event.view.kinds else None
+        return bases if base is None else bases.set(f"{event.process} {kind} {key}", base)
+    writer = f"{event.by} {event.kind} {event.key}"
+    base = bases.get(writer)
+    if base is None or not hasattr(event.before, "spec") or event.verb == "deleted":
+        return bases
+    for name, old, concurrent in _changed_fields(base.spec, event.before.spec):
+        if (name, concurrent, old) in _changed_fields(event.before.spec, event.obj.spec):
             yield (
-                f"{seen.sentence()}: this update has no resourceVersion and reverts a concurrent "
+                f"{event.sentence()}: this update has no resourceVersion and reverts a concurrent "
                 f"change of spec.{json_field_name(name)} from {concurrent} back to {old}"
             )
-    return based.discard(writer)
+    return bases.discard(writer)
 
 
 def _changed_fields(before: Any, after: Any) -> Iterator[tuple[str, Any, Any]]:
@@ -159,11 +159,11 @@ def _spec_fields(spec: Any) -> dict[str, Any]:
     sees=(Asked,),
     by=(KUBELET_PREFIX, TTL_CONTROLLER),
 )
-def kubelet_and_ttl_deletes_use_uid_precondition(nothing: None, seen: Asked) -> Iterator[str]:
+def kubelet_and_ttl_deletes_use_uid_precondition(nothing: None, event: Asked) -> Iterator[str]:
     """The kubelet and the TTL-after-finished controller always delete with a UID precondition."""
-    if isinstance(seen.request, Delete) and not seen.request.uid:
+    if isinstance(event.request, Delete) and not event.request.uid:
         yield (
-            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
+            f"{event.sentence()} without a UID precondition, so it may delete a recreated object "
             "of the same name"
         )
 
@@ -174,14 +174,18 @@ UID_PRECONDITION_DELETERS = (KUBELET_PREFIX, TTL_CONTROLLER, *GARBAGE_COLLECTORS
 
 @trigger("kube", sees=(Asked,), only=Only(requests=(Delete,)))
 def deleted_without_uid_precondition(
-    before: ControlPlane, seen: Asked, after: ControlPlane
+    before: ControlPlane, event: Asked, after: ControlPlane
 ) -> TriggerResult:
     """A process that need not send UID preconditions deletes an object by name only."""
-    is_by_name = isinstance(seen.request, Delete) and not seen.request.uid
-    return is_by_name and not seen.process.startswith(UID_PRECONDITION_DELETERS) and (seen.process,)
+    is_by_name = isinstance(event.request, Delete) and not event.request.uid
+    # Either False, or the process to exempt from the invariant.
+    return (
+        is_by_name and not event.process.startswith(UID_PRECONDITION_DELETERS) and (event.process,)
+    )
 
 
 EvictionTargets = FrozenMap[str, tuple[str, int | None]]
+"""By pod key: the UID being evicted, and the time, or None once the deletion is sent."""
 
 
 @ghost(
@@ -193,23 +197,23 @@ EvictionTargets = FrozenMap[str, tuple[str, int | None]]
     only=Only(writers=(NODE_LIFECYCLE_CONTROLLER,)),
 )
 def eviction_targets(
-    targets: EvictionTargets, before: ControlPlane, seen: Asked | ApiEvent, after: ControlPlane
+    targets: EvictionTargets, before: ControlPlane, event: Asked | ApiEvent, after: ControlPlane
 ) -> EvictionTargets:
     """For each pod name, the UID that the taint manager had been sent when it began to evict it.
 
     An eviction is the requests of one second about that name, and the deletion that follows them.
     With the UID goes that second, or None once the deletion is sent.
     """
-    if isinstance(seen, ApiEvent):
+    if isinstance(event, ApiEvent):
         return targets
-    request: Any = seen.request
+    request: Any = event.request
     obj, is_deletion = getattr(request, "obj", None), isinstance(request, Delete)
     key = getattr(request, "key", "") if obj is None else key_of(obj)
     if getattr(obj or request, "kind", "") != Pod.kind:
         return targets
     uid, since = targets.get(key, ("", None))
     if since is None or (since != after.clock and not is_deletion):
-        pod = last_delivered(before, seen.process, Pod.kind, key)
+        pod = last_delivered(before, event.process, Pod.kind, key)
         uid = "" if pod is None else pod.metadata.uid
     return targets.set(key, (uid, None if is_deletion else after.clock))
 
@@ -217,6 +221,7 @@ def eviction_targets(
 @transition(
     "kube",
     source="kubernetes/kubernetes: taint manager and ReplicaSet delete by name",
+    # Anomaly A9: a deletion by name from a stale cache hits the replacement pod.
     anomaly="A9",
     unless=deleted_without_uid_precondition,
     sees=(ApiEvent,),
@@ -235,18 +240,23 @@ def delete_never_hits_recreated_object(
     The target was another object if no list or watch had sent the new one to the controller when it
     began. Users are exempt: they have no cache, and mean whichever object has the name.
     """
-    for seen in observed:
-        has_uid = isinstance(seen.request, Delete) and seen.request.uid
-        if has_uid or seen.by == KUBECTL or not has_process(before, seen.by):
+    for event in observed:
+        has_uid = isinstance(event.request, Delete) and event.request.uid
+        if has_uid or event.by == KUBECTL or not has_process(before, event.by):
             continue
-        if seen.kind == Pod.kind and seen.by == NODE_LIFECYCLE_CONTROLLER and seen.key in targets:
-            uid = targets[seen.key][0]
+        if (
+            event.kind == Pod.kind
+            and event.by == NODE_LIFECYCLE_CONTROLLER
+            and event.key in targets
+        ):
+            uid = targets[event.key][0]
         else:
-            sent = (each for each in delivered_objects(before, seen.by) if each.kind == seen.kind)
-            uid = next((each.metadata.uid for each in sent if key_of(each) == seen.key), "")
-        if uid and uid != seen.uid:
+            sent = (each for each in delivered_objects(before, event.by) if each.kind == event.kind)
+            uid = next((each.metadata.uid for each in sent if key_of(each) == event.key), "")
+        if uid and uid != event.uid:
             yield with_subject(
-                seen.by,
-                f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
-                f"the recreated object of that name with UID {seen.uid}",
+                event.by,
+                f"{event.by} intended to delete {event.kind} "
+                f"{event.key} with UID {uid}, but deleted "
+                f"the recreated object of that name with UID {event.uid}",
             )

@@ -17,10 +17,10 @@ from wavetank.model.interface import Action
 @always(
     "lease", source="etcd Lease API; etcd issue 9888", reads=etcd_config_of, ghosts=(lease_times,)
 )
-def etcd_lease_expires_on_time(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
+def etcd_lease_expires_on_time(config: EtcdConfig, lease_history: LeaseHistory) -> Iterator[str]:
     """A lease expires on time, and a new leader extends it by at most its last checkpointed TTL."""
-    for lease in timed.times.spans:
-        yield from timed.times.late(lease)
+    for lease in lease_history.times.spans:
+        yield from lease_history.times.late(lease)
 
 
 @transition("etcd", source="etcd server/lease: Checkpoint", sees=(Executed,))
@@ -28,17 +28,18 @@ def etcd_lease_checkpoint_changes_only_as_requested(
     before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """A lease's remaining TTL is set by a checkpoint, cleared by a keepalive, and else kept."""
-    for seen in observed:
-        old, new = store_before_request(seen, before, after), seen.store
+    for event in observed:
+        old, new = store_before_request(event, before, after), event.store
         if old is None:
             continue
-        applied = None if isinstance(seen.result, Refused) else seen.request.request
-        for number, lease in new.leases.items():
-            wanted = old.leases[number].remaining_ttl if number in old.leases else 0
-            if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
-                wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
-            if (ttl := lease.remaining_ttl) != wanted:
+        applied = None if isinstance(event.result, Refused) else event.request.request
+        for lease_id, lease in new.leases.items():
+            expected = old.leases[lease_id].remaining_ttl if lease_id in old.leases else 0
+            if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == lease_id:
+                expected = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
+            if (ttl := lease.remaining_ttl) != expected:
                 yield (
-                    f"{seen.sentence()}: lease {number} has a checkpointed remaining TTL of {ttl} "
-                    f"s; expected {wanted} s"
+                    f"{event.sentence()}: lease {lease_id} "
+                    f"has a checkpointed remaining TTL of {ttl} "
+                    f"s; expected {expected} s"
                 )

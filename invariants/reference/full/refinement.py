@@ -50,14 +50,15 @@ def watch_cache_matches_etcd_at_same_revision(
     for name, server in plane.servers.items():
         if server.cache is None or server.cache.revision != plane.store.revision:
             continue
-        shows, has = cached_objects(server), stored_objects(plane.store.keys)
-        if shows != has:
+        in_cache, in_etcd = cached_objects(server), stored_objects(plane.store.keys)
+        if in_cache != in_etcd:
             yield (
                 f"the watch cache of {name} differs from etcd at revision {plane.store.revision} "
                 "(resourceVersion in the cache and in etcd, 0 if absent): "
-                f"{describe_changed_keys(shows, has)}"
+                f"{describe_changed_keys(in_cache, in_etcd)}"
             )
-            for key, cached, stored in has.changes_from(shows):
+            for key, cached, stored in in_etcd.changes_from(in_cache):
+                # Each is (object, resourceVersion). At equal versions, show how the objects differ.
                 if cached and stored and cached[1] == stored[1]:
                     yield f"in the cached {key}, {describe_differences(cached[0], stored[0])}"
 
@@ -72,11 +73,11 @@ def watch_cache_revision_never_decreases(
 ) -> Iterator[str]:
     """A running API server's cache revision never decreases, whichever etcd member it uses."""
     for name, server in after.plane.servers.items():
-        was, now = before.plane.servers[name].cache, server.cache
-        if was is not None and now is not None and now.revision < was.revision:
+        old, new = before.plane.servers[name].cache, server.cache
+        if old is not None and new is not None and new.revision < old.revision:
             yield (
-                f"the watch cache of {name} went backwards from revision {was.revision} to "
-                f"{now.revision}"
+                f"the watch cache of {name} went backwards from revision {old.revision} to "
+                f"{new.revision}"
             )
 
 

@@ -59,7 +59,7 @@ def _without_pending_resize(pod: Pod) -> Pod:
     return pod if spec is pod.spec else Pod(pod.metadata, spec)
 
 
-def _fit_node_allocatable(pods: Iterable[Pod], node: Node) -> bool:
+def _pods_fit_allocatable(pods: Iterable[Pod], node: Node) -> bool:
     """Return whether the pods' total requests fit into the node's allocatable resources."""
     allocatable = node.status.allocatable
     total = total_requests(map(_without_pending_resize, pods))
@@ -94,20 +94,25 @@ def _with_allocated_resources(pod: Pod, machine: Machine) -> Pod:
     allocated = sandbox.allocated if sandbox else machine.allocations.get(pod.metadata.uid)
     if not allocated:
         return pod
-    whole, *sizes = allocated
+    pod_level, *sizes = allocated
     pairs = zip(spec.init_containers + spec.containers, sizes, strict=True)
-    sized, count = [evolve(each, resources=size) for each, size in pairs], len(spec.init_containers)
-    init, main = tuple(sized[:count]), tuple(sized[count:])
-    return Pod(pod.metadata, evolve(spec, resources=whole, init_containers=init, containers=main))
+    sized, init_count = (
+        [evolve(each, resources=size) for each, size in pairs],
+        len(spec.init_containers),
+    )
+    init, main = tuple(sized[:init_count]), tuple(sized[init_count:])
+    return Pod(
+        pod.metadata, evolve(spec, resources=pod_level, init_containers=init, containers=main)
+    )
 
 
 def _startup_admission_decisions(
-    seen: ReconcileBegan, machine: Machine, after: ControlPlane
+    event: ReconcileBegan, machine: Machine, after: ControlPlane
 ) -> tuple[list[Pod], list[Pod]]:
     """Return the pods that a starting kubelet has to decide on, and those that it admitted."""
-    rejected = after.processes[seen.process].memory.refused
+    rejected = after.processes[event.process].memory.refused
     pods = [
-        p for p in seen.view.list(Pod) if not (is_terminal(p) or is_static_pod(machine, key_of(p)))
+        p for p in event.view.list(Pod) if not (is_terminal(p) or is_static_pod(machine, key_of(p)))
     ]
     pods = [_with_allocated_resources(pod, machine) for pod in pods]
     return pods, [pod for pod in pods if pod.metadata.uid not in rejected]
@@ -121,22 +126,22 @@ def _startup_admission_decisions(
     only=Only(where=is_not_a_later_kubelet_sync),
 )
 def unfit_at_startup(
-    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, event: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the pods that did not match their node, or fit on it, when its kubelet started.
 
     The kubelet then admits all pods at once, oldest first (``HandlePodAdditions``), so capacity
     freed later does not help. Terminal pods and pods that it rejects take no capacity.
     """
-    if not seen.process.startswith(KUBELET_PREFIX) or seen.memory.has_begun:
+    if not event.process.startswith(KUBELET_PREFIX) or event.memory.has_begun:
         return uids
-    machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
-    pods, admitted = _startup_admission_decisions(seen, machine, after)
-    node = _node_known_to_kubelet(seen.view, machine)
+    machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
+    pods, admitted = _startup_admission_decisions(event, machine, after)
+    node = _node_known_to_kubelet(event.view, machine)
     for pod in (each for each in pods if each not in admitted):
         created = pod.metadata.creation_timestamp
         ahead = [each for each in admitted if each.metadata.creation_timestamp <= created]
-        fits = _fit_node_allocatable((*machine.static, *ahead, pod), machine.node)
+        fits = _pods_fit_allocatable((*machine.static, *ahead, pod), machine.node)
         if not fits or not _matches_node(pod, node):
             uids |= {pod.metadata.uid}
     return uids
@@ -152,24 +157,24 @@ def unfit_at_startup(
 def pods_rejected_until_restart(
     barred: FrozenMap[str, frozenset[str]],
     before: ControlPlane,
-    seen: ReconcileBegan | PodRejected,
+    event: ReconcileBegan | PodRejected,
     after: ControlPlane,
 ) -> FrozenMap[str, frozenset[str]]:
     """By node, the UIDs of the pods that its kubelet must not start until it restarts.
 
     It has rejected them, or at its startup the static pods and older pods left no room for them.
     """
-    if isinstance(seen, PodRejected):
-        return barred.set(seen.node, barred.get(seen.node, frozenset()) | {seen.uid})
-    if not seen.process.startswith(KUBELET_PREFIX) or seen.memory.has_begun:
+    if isinstance(event, PodRejected):
+        return barred.set(event.node, barred.get(event.node, frozenset()) | {event.uid})
+    if not event.process.startswith(KUBELET_PREFIX) or event.memory.has_begun:
         return barred
-    machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
-    pods, admitted = _startup_admission_decisions(seen, machine, after)
+    machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
+    pods, admitted = _startup_admission_decisions(event, machine, after)
     uids = set()
     for pod in pods:
         created = pod.metadata.creation_timestamp
         older = [each for each in admitted if each.metadata.creation_timestamp < created]
-        if not _fit_node_allocatable((*machine.static, *older, pod), machine.node):
+        if not _pods_fit_allocatable((*machine.static, *older, pod), machine.node):
             uids.add(pod.metadata.uid)
     return barred.set(machine.name, frozenset(uids))
 
@@ -191,10 +196,10 @@ def kubelet_admission_is_final_and_oldest_first(
 
     So the pods that ran before a reboot get their capacity back.
     """
-    for seen in observed:
-        is_barred = seen.uid in barred.get(seen.node, ())
-        if is_barred and not is_static_pod(after.machines[seen.node], seen.pod):
-            yield f"{seen.sentence()}, although it was rejected or older pods need its capacity"
+    for event in observed:
+        is_barred = event.uid in barred.get(event.node, ())
+        if is_barred and not is_static_pod(after.machines[event.node], event.pod):
+            yield f"{event.sentence()}, although it was rejected or older pods need its capacity"
 
 
 def _pods_holding_capacity(machine: Machine) -> list[Sandbox]:
@@ -216,8 +221,10 @@ def _fits_on_machine(machine: Machine, pod: Pod) -> bool:
     """Return whether the pod fits beside the other pods that hold capacity on the machine."""
     others = [each for each in _pods_holding_capacity(machine) if each.uid != pod.metadata.uid]
     for resource, amount in pod_requests(_without_pending_resize(pod)).items():
-        taken = sum(1 if resource == "pods" else each.requests.get(resource, 0) for each in others)
-        if amount and taken + amount > machine.node.status.allocatable.get(resource, 0):
+        reserved = sum(
+            1 if resource == "pods" else each.requests.get(resource, 0) for each in others
+        )
+        if amount and reserved + amount > machine.node.status.allocatable.get(resource, 0):
             return False
     return True
 
@@ -234,35 +241,37 @@ def kubelet_rejects_only_pods_that_do_not_fit(
     action: Action,
     after: ControlPlane,
     observed: tuple[PodRejected | Answered, ...],
-    without_room: frozenset[str],
+    unfit_uids: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet rejects a pod for node affinity or insufficient resources only if that is true.
 
     Only the pods that run on the node take its capacity, whatever the kubelet's cache holds. A
     rejection for node affinity must agree with a live read of the Node, or else with the store.
     """
-    for seen in observed:
-        if not isinstance(seen, PodRejected):
+    for event in observed:
+        if not isinstance(event, PodRejected):
             continue
-        pod = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
-        if pod is None or pod.metadata.uid != seen.uid:
+        pod = view_for_pod_sync(before, event.node, event.pod).get(Pod, event.pod)
+        if pod is None or pod.metadata.uid != event.uid:
             continue
-        if seen.reason == "NodeAffinity":
-            node = (_node_read_results(observed) or [before.object(Node.kind, seen.node)])[0]
+        if event.reason == "NodeAffinity":
+            node = (_node_read_results(observed) or [before.object(Node.kind, event.node)])[0]
             if node is not None and _matches_node(pod, node):
                 yield (
-                    f"{seen.sentence()}, although the node's labels match the pod's nodeSelector "
+                    f"{event.sentence()}, although the node's labels match the pod's nodeSelector "
                     "and node affinity"
                 )
         elif (
-            seen.reason != "Evicted"
-            and seen.uid not in without_room
+            event.reason != "Evicted"
+            and event.uid not in unfit_uids
             and _fits_on_machine(
-                after.machines[seen.node],
-                _with_allocated_resources(pod, before.machines[seen.node]),
+                after.machines[event.node],
+                _with_allocated_resources(pod, before.machines[event.node]),
             )
         ):
-            yield f"{seen.sentence()}, although the pod fits alongside all pods running on the node"
+            yield (
+                f"{event.sentence()}, although the pod fits alongside all pods running on the node"
+            )
 
 
 @transition(
@@ -281,25 +290,25 @@ def kubelet_admission_checks_labels_and_requests(
 
     After a reboot, it may carry out a pending resize as soon as it has admitted the pod again.
     """
-    for seen in observed:
-        if not isinstance(seen, PodStarted):
+    for event in observed:
+        if not isinstance(event, PodStarted):
             continue
-        view, machine = view_for_pod_sync(before, seen.node, seen.pod), after.machines[seen.node]
-        pod, sandbox = view.get(Pod, seen.pod), machine.pods.get(seen.uid)
-        if pod is None or pod.metadata.uid != seen.uid or sandbox is None:
+        view, machine = view_for_pod_sync(before, event.node, event.pod), after.machines[event.node]
+        pod, sandbox = view.get(Pod, event.pod), machine.pods.get(event.uid)
+        if pod is None or pod.metadata.uid != event.uid or sandbox is None:
             continue
         nodes = (_node_known_to_kubelet(view, machine), *filter(None, _node_read_results(observed)))
         if not any(_matches_node(pod, node) for node in nodes):
-            yield f"{seen.sentence()}, although the node's labels do not satisfy the pod"
+            yield f"{event.sentence()}, although the node's labels do not satisfy the pod"
         requests = pod_requests(
-            _without_pending_resize(_with_allocated_resources(pod, before.machines[seen.node]))
+            _without_pending_resize(_with_allocated_resources(pod, before.machines[event.node]))
         )
         if sandbox.resize == "Completed":
             requests = pod_requests(Pod(pod.metadata, pod.spec))
         for resource, amount in requests.items():
             if resource != "pods" and sandbox.requests.get(resource, 0) != amount:
                 yield (
-                    f"{seen.sentence()}, but does not reserve its request of "
+                    f"{event.sentence()}, but does not reserve its request of "
                     f"{resource}={format_resource_quantity(resource, amount)}"
                 )
 
@@ -311,6 +320,7 @@ def _is_blocked_by_pressure(pod: Pod, node: Node) -> bool:
         return False
     if "MemoryPressure" not in conditions or "DiskPressure" in conditions:
         return "DiskPressure" in conditions
+    # Memory pressure blocks only BestEffort pods that do not tolerate its taint.
     taint = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
     return not any(map(pod_requests(pod).get, ("cpu", "memory"))) and not any(
         tolerates_taint(each, taint) for each in pod.spec.tolerations
@@ -329,21 +339,24 @@ def kubelet_admission_follows_node_pressure(
     observed: tuple[PodStarted | PodRejected, ...],
 ) -> Iterator[str]:
     """A kubelet rejects a new pod for node pressure exactly when that pressure applies to it."""
-    for seen in observed:
-        view, machine = view_for_pod_sync(before, seen.node, seen.pod), before.machines[seen.node]
-        pod = view.get(Pod, seen.pod)
-        if pod is None or is_static_pod(machine, seen.pod):
+    for event in observed:
+        view, machine = (
+            view_for_pod_sync(before, event.node, event.pod),
+            before.machines[event.node],
+        )
+        pod = view.get(Pod, event.pod)
+        if pod is None or is_static_pod(machine, event.pod):
             continue
         is_blocked = _is_blocked_by_pressure(pod, _node_known_to_kubelet(view, machine))
-        if isinstance(seen, PodStarted):
+        if isinstance(event, PodStarted):
             if is_blocked:
                 yield (
-                    f"{seen.sentence()}, but the kubelet should reject the pod, because the node "
+                    f"{event.sentence()}, but the kubelet should reject the pod, because the node "
                     "is under memory or disk pressure"
                 )
-        elif seen.reason == "Evicted" and not is_blocked:
+        elif event.reason == "Evicted" and not is_blocked:
             yield (
-                f"{seen.sentence()}, although the node has no pressure condition that applies "
+                f"{event.sentence()}, although the node has no pressure condition that applies "
                 "to the pod"
             )
 
@@ -362,7 +375,7 @@ def _has_smaller_resources(pod: Pod, size: Mapping[str, int]) -> bool:
 
 @trigger("kube", sees=(PodRejected, ReconcileBegan), by=(KUBELET_PREFIX,))
 def admitted_beside_unlisted_pods(
-    before: ControlPlane, seen: PodRejected | ReconcileBegan, after: ControlPlane
+    before: ControlPlane, event: PodRejected | ReconcileBegan, after: ControlPlane
 ) -> TriggerResult:
     """The node and the store disagreed about the node's pods when a pod went through admission.
 
@@ -370,19 +383,21 @@ def admitted_beside_unlisted_pods(
     at kubelet startup, since when capacity may have been freed. Or a pod had another size on the
     node than in the store, because the kubelet had not yet seen or reported its resize.
     """
-    if isinstance(seen, ReconcileBegan):
-        is_startup = seen.process.startswith(KUBELET_PREFIX) and not seen.memory.has_begun
-        return is_startup and tuple(after.processes[seen.process].memory.refused)
-    sizes = {each.uid: each.requests for each in _pods_holding_capacity(before.machines[seen.node])}
-    stored = _bound_pods(before, seen.node)
-    if not {seen.uid, *sizes} <= stored.keys():
-        return (seen.uid,)
-    rejected = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
+    if isinstance(event, ReconcileBegan):
+        is_startup = event.process.startswith(KUBELET_PREFIX) and not event.memory.has_begun
+        return is_startup and tuple(after.processes[event.process].memory.refused)
+    sizes = {
+        each.uid: each.requests for each in _pods_holding_capacity(before.machines[event.node])
+    }
+    stored = _bound_pods(before, event.node)
+    if not {event.uid, *sizes} <= stored.keys():
+        return (event.uid,)
+    rejected = view_for_pod_sync(before, event.node, event.pod).get(Pod, event.pod)
     if rejected is not None:
-        rejected = _with_allocated_resources(rejected, before.machines[seen.node])
-        sizes[seen.uid] = pod_requests(_without_pending_resize(rejected))
+        rejected = _with_allocated_resources(rejected, before.machines[event.node])
+        sizes[event.uid] = pod_requests(_without_pending_resize(rejected))
     return any(_has_smaller_resources(stored[uid], size) for uid, size in sizes.items()) and (
-        seen.uid,
+        event.uid,
     )
 
 
@@ -390,6 +405,7 @@ def admitted_beside_unlisted_pods(
     "kube",
     source="kubernetes/kubernetes issues 106884 and 104560",
     sees=(PodRejected,),
+    # Anomaly H1: a deleted pod still runs on the node, so a new one is rejected with OutOfcpu.
     anomaly="H1",
     unless=admitted_beside_unlisted_pods,
 )
@@ -397,15 +413,15 @@ def kubelet_admits_bound_pods_that_fit(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodRejected, ...]
 ) -> Iterator[str]:
     """A kubelet does not reject a pod for resources if all pods bound to the node fit on it."""
-    for seen in observed:
-        if not seen.reason.startswith(OUT_OF_RESOURCE_PREFIX):
+    for event in observed:
+        if not event.reason.startswith(OUT_OF_RESOURCE_PREFIX):
             continue
-        if _fit_node_allocatable(
-            _bound_pods(before, seen.node).values(), before.machines[seen.node].node
+        if _pods_fit_allocatable(
+            _bound_pods(before, event.node).values(), before.machines[event.node].node
         ):
             yield with_subject(
-                seen.uid,
-                f"{seen.sentence()}, although all pods bound to the node fit within its "
+                event.uid,
+                f"{event.sentence()}, although all pods bound to the node fit within its "
                 "allocatable resources",
             )
 
@@ -414,6 +430,7 @@ def kubelet_admits_bound_pods_that_fit(
     "kube",
     source="kubernetes/kubernetes issues 123859 and 124586",
     sees=(PodRejected,),
+    # Anomaly H15: a restarted kubelet rejects running pods whose required node label is gone.
     anomaly="H15",
     unless=unfit_at_startup,
 )
@@ -421,11 +438,11 @@ def kubelet_never_rejects_running_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodRejected, ...]
 ) -> Iterator[str]:
     """A kubelet does not reject a pod that is already running on its node."""
-    for seen in observed:
-        sandbox = before.machines[seen.node].pods.get(seen.uid)
+    for event in observed:
+        sandbox = before.machines[event.node].pods.get(event.uid)
         if sandbox is not None and sandbox.state == "running":
             yield with_subject(
-                seen.uid,
-                f"{seen.sentence()}, although the pod has been running on the node since "
+                event.uid,
+                f"{event.sentence()}, although the pod has been running on the node since "
                 f"t={sandbox.start_time} s",
             )

@@ -46,20 +46,22 @@ BackOffs = FrozenMap[str, tuple[int, int, int]]
 def _initial_back_offs(plane: ControlPlane) -> BackOffs:
     """Return the kubelets' own backoff records, which are trusted for the unobserved warm-up."""
     kubelets = (plane.processes[ProcessName(KUBELET_PREFIX + node)] for node in plane.machines)
-    known = (pair for each in kubelets for pair in each.memory.back_offs.items())
-    return FrozenMap({name: (last.seconds, last.since, 0) for name, last in known})
+    records = (pair for each in kubelets for pair in each.memory.back_offs.items())
+    return FrozenMap({name: (last.seconds, last.since, 0) for name, last in records})
 
 
 def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun) -> int:
     """Return the earliest time, on the node's clock, at which the container may restart."""
     if run.finished_at is None:
         return 0
-    seconds, since, _ = known.get(name, (0, 0, 0))
-    return run.finished_at + (0 if run.finished_at - since > BACKOFF_RESET else seconds)
+    delay, restarted_at, _ = known.get(name, (0, 0, 0))
+    return run.finished_at + (0 if run.finished_at - restarted_at > BACKOFF_RESET else delay)
 
 
 @ghost("kube", start=_initial_back_offs, when=machines)
-def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
+def back_offs(
+    records: BackOffs, before: ControlPlane, event: None, after: ControlPlane
+) -> BackOffs:
     """The current backoff of each restarted container. A kubelet that crashes forgets it."""
     for node, sandbox, run, _ in started_containers(before, after):
         if run.finished_at is None:
@@ -67,14 +69,14 @@ def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlP
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
         remembered = before.processes[ProcessName(KUBELET_PREFIX + node)].memory.back_offs
         if name not in remembered and was_fault_injected(after, "crash process", "crash node"):
-            known = known.discard(name)
-        seconds, since, _ = known.get(name, (0, 0, 0))
-        again = seconds and run.finished_at - since <= BACKOFF_RESET
-        early = max(0, earliest_restart_time(known, name, run) - now)
-        known = known.set(
-            name, (min(2 * seconds, MAX_BACKOFF) if again else INITIAL_BACKOFF, now, early)
+            records = records.discard(name)
+        delay, restarted_at, _ = records.get(name, (0, 0, 0))
+        is_repeated = delay and run.finished_at - restarted_at <= BACKOFF_RESET
+        early_by = max(0, earliest_restart_time(records, name, run) - now)
+        records = records.set(
+            name, (min(2 * delay, MAX_BACKOFF) if is_repeated else INITIAL_BACKOFF, now, early_by)
         )
-    return known
+    return records
 
 
 @transition(
@@ -84,7 +86,7 @@ def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlP
     ghosts=(back_offs,),
 )
 def kubelet_follows_init_order_and_restart_policy(
-    before: ControlPlane, action: Action, after: ControlPlane, known: BackOffs
+    before: ControlPlane, action: Action, after: ControlPlane, records: BackOffs
 ) -> Iterator[str]:
     """Init containers start in order before app containers, and restarts follow the restart policy.
 
@@ -109,9 +111,10 @@ def kubelet_follows_init_order_and_restart_policy(
         if previous is None:
             on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
             yield from _check_lost_container(pod, run, name, on_disk.get(run.name, 0))
-        early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
-        if early and previous is not None and previous.finished_at is not None:
-            yield f"{name} was restarted {early} s before its CrashLoopBackOff delay ended"
+        early_by = records.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
+        if early_by and previous is not None and previous.finished_at is not None:
+            yield f"{name} was restarted {early_by} s before its CrashLoopBackOff delay ended"
+        # The count rises by one exactly if the container has run before.
         if previous is not None and run.restarts != previous.restarts + (
             previous.state == "running" or previous.exit_code is not None
         ):
@@ -122,11 +125,11 @@ def kubelet_follows_init_order_and_restart_policy(
         for container in pod.spec.init_containers:
             if container.name == run.name:
                 break
-            first = next(each for each in sandbox.containers if each.name == container.name)
+            init_run = next(each for each in sandbox.containers if each.name == container.name)
             is_sidecar = container.restart_policy == "Always"
-            if not has_started(first) if is_sidecar else first.exit_code != 0:
+            if not has_started(init_run) if is_sidecar else init_run.exit_code != 0:
                 yield (
-                    f"{name} was started before init container {first.name} had "
+                    f"{name} was started before init container {init_run.name} had "
                     f"{'started' if is_sidecar else 'completed'}"
                 )
 
@@ -140,7 +143,9 @@ def _start_forbidden_reason(pod: Pod, sandbox: Sandbox | None) -> str:
     return "" if is_active(pod) else "is terminal or being deleted"
 
 
-def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
+def _check_lost_container(
+    pod: Pod, run: ContainerRun, name: str, restarts_on_disk: int
+) -> Iterator[str]:
     """Check that a container which the node has lost is treated as failed and its restart
     counted.
     """
@@ -151,11 +156,11 @@ def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) 
                     f"{name} was lost by the node and then restarted, although restartPolicy is "
                     "Never"
                 )
-            elif run.restarts != max(on_disk, status.restart_count) + 1:
+            elif run.restarts != max(restarts_on_disk, status.restart_count) + 1:
                 yield (
                     f"{name} was lost by the node and then restarted with "
                     f"restartCount={run.restarts}; expected "
-                    f"{max(on_disk, status.restart_count) + 1}"
+                    f"{max(restarts_on_disk, status.restart_count) + 1}"
                 )
 
 
@@ -178,11 +183,11 @@ def kubelet_starts_all_due_containers(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
-    known: BackOffs,
+    sync_start: SyncStart,
+    records: BackOffs,
 ) -> Iterator[str]:
     """A pod sync starts every container that is due, and schedules a sync for the next one."""
-    for sync in completed_pod_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, sync_start):
         if sync.sandbox is None:
             key = key_of(sync.pod)
             if is_static_pod(sync.machine, key) and key in sync.process.memory.untold:
@@ -205,7 +210,7 @@ def kubelet_starts_all_due_containers(
         for run in sync.runs:
             name = f"container {run.name} of pod {sync.sandbox.key}"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
-                due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
+                due = earliest_restart_time(records, f"{sync.sandbox.uid}/{run.name}", run)
                 if due <= sync.now:
                     yield f"{name} is due to start, but the pod sync did not start it"
                 elif run.state != "waiting":
@@ -215,8 +220,10 @@ def kubelet_starts_all_due_containers(
                         f"{name} is due to restart at t={due} s, but the kubelet has not "
                         "scheduled a sync by then"
                     )
+            # A container that is blocked from starting is retried within 10 s, or after its
+            # backoff.
             retry = max(
-                sync.now + 10, earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
+                sync.now + 10, earliest_restart_time(records, f"{sync.sandbox.uid}/{run.name}", run)
             )
             if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (

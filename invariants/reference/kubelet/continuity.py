@@ -1,4 +1,4 @@
-"""What a kubelet leaves as it is: healthy containers, their history, and others' status fields.
+"""State that a kubelet must preserve: healthy containers, history and others' fields.
 
 Sources: Kubernetes documentation (Pod Lifecycle; Node Status), and ``pkg/kubelet/status``.
 """
@@ -57,6 +57,7 @@ def kubelet_leaves_healthy_containers_alone(
 
 
 def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) -> Iterator[str]:
+    """Yield each change to a running pod that no exit or failed probe explains."""
     if old.start_time != new.start_time:
         yield "changes the startTime"
     if old.evicted and not new.evicted:
@@ -66,15 +67,21 @@ def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) ->
         new.gated,
     ):
         yield "resets the Ready transition time"
-    for was, run in zip(old.containers, new.containers, strict=True):
+    for old_run, run in zip(old.containers, new.containers, strict=True):
         container = container_of(pod, run.name)
-        if was is run or container is None or was.state != "running":
+        if old_run is run or container is None or old_run.state != "running":
             continue
-        if (run.state, run.restarts, run.started_at) != (was.state, was.restarts, was.started_at):
-            is_due = was.ends_at is not None and was.ends_at <= now
-            if not is_due and not (was.behaviour and simulate_probes(container, was).is_over(now)):
+        if (run.state, run.restarts, run.started_at) != (
+            old_run.state,
+            old_run.restarts,
+            old_run.started_at,
+        ):
+            is_due = old_run.ends_at is not None and old_run.ends_at <= now
+            if not is_due and not (
+                old_run.behaviour and simulate_probes(container, old_run).is_over(now)
+            ):
                 yield f"stops container {run.name}"
-        elif run.starting and not was.starting:
+        elif run.starting and not old_run.starting:
             yield f"repeats the startup of container {run.name}"
 
 
@@ -92,15 +99,18 @@ def kubelet_status_write_loses_nothing(
 
     It has the true times, exit reasons, images and allocated resources of the pod's containers.
     """
-    for seen in observed:
-        if not isinstance(seen.request, UpdateStatus):
+    for event in observed:
+        if not isinstance(event.request, UpdateStatus):
             continue
-        obj, node = seen.request.obj, seen.process.removeprefix(KUBELET_PREFIX)
+        obj, node = event.request.obj, event.process.removeprefix(KUBELET_PREFIX)
         errors: list[str] = []
-        if isinstance(obj, Node) and seen.key == "heartbeat":
-            errors += _find_lost_node_status(seen.view.get(Node, node) or obj, obj)
-        elif isinstance(obj, Pod) and seen.key not in before.processes[seen.process].memory.untold:
-            cached, stored = seen.view.get(Pod, key_of(obj)), after.object(Pod.kind, key_of(obj))
+        if isinstance(obj, Node) and event.key == "heartbeat":
+            errors += _find_lost_node_status(event.view.get(Node, node) or obj, obj)
+        # ``untold`` holds the rejected pods whose status write failed.
+        elif (
+            isinstance(obj, Pod) and event.key not in before.processes[event.process].memory.untold
+        ):
+            cached, stored = event.view.get(Pod, key_of(obj)), after.object(Pod.kind, key_of(obj))
             if cached and cached == stored and obj.metadata.uid:
                 errors += _find_lost_pod_status(cached, obj)
             sandbox = sandbox_of(after.machines[node], obj) or sandbox_of(
@@ -112,24 +122,28 @@ def kubelet_status_write_loses_nothing(
                     *_container_history_errors(obj, sandbox),
                     *find_resize_status_errors(obj, sandbox),
                 )
-        yield from (f"{seen.sentence()}, but {each}" for each in errors)
+        yield from (f"{event.sentence()}, but {each}" for each in errors)
 
 
 def _find_lost_node_status(old: Node, new: Node) -> Iterator[str]:
-    for was in old.status.conditions:
-        now = condition(new.status.conditions, was.type)
-        is_transition = now and now.status != was.status and was.type in _KUBELET_NODE_CONDITIONS
-        if now != was and not is_transition:
-            yield f"it changes the condition {was.type} without a transition"
+    for previous in old.status.conditions:
+        current = condition(new.status.conditions, previous.type)
+        is_transition = (
+            current
+            and current.status != previous.status
+            and previous.type in _KUBELET_NODE_CONDITIONS
+        )
+        if current != previous and not is_transition:
+            yield f"it changes the condition {previous.type} without a transition"
     if old.status.rest.discard("volumesInUse") != new.status.rest.discard("volumesInUse"):
         yield "it changes fields that it does not own"
 
 
 def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
-    was, now = ([each.type for each in pod.status.conditions] for pod in (old, new))
-    for name in sorted({*was} - {*now, "PodResizePending"}):
+    old_types, new_types = ([each.type for each in pod.status.conditions] for pod in (old, new))
+    for name in sorted({*old_types} - {*new_types, "PodResizePending"}):
         yield f"it drops the condition {name}"
-    if len(now) - len({*now}) > len(was) - len({*was}):
+    if len(new_types) - len({*new_types}) > len(old_types) - len({*old_types}):
         yield "it lists a condition twice"
     for name, value in old.status.rest.items():
         if name not in _KUBELET_STATUS_FIELDS and new.status.rest.get(name) != value:
@@ -139,6 +153,7 @@ def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
 
 
 def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+    """Yield where the pod's status misreports the images, times or exits of its containers."""
     statuses, containers = (
         container_statuses(pod),
         (*pod.spec.init_containers, *pod.spec.containers),

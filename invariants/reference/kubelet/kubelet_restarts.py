@@ -35,21 +35,26 @@ def kubelet_restart_keeps_containers_ready(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
     """A container that is ready, and is reported so, is still ready when its kubelet starts."""
-    for seen in observed:
-        if seen.memory.has_begun:
+    for event in observed:
+        # Only the first sync after a kubelet's start is checked.
+        if event.memory.has_begun:
             continue
-        node = seen.process.removeprefix(KUBELET_PREFIX)
+        node = event.process.removeprefix(KUBELET_PREFIX)
         for uid, old in before.machines[node].pods.items():
-            pod, new = seen.view.get(Pod, old.key), after.machines[node].pods.get(uid)
+            pod, new = event.view.get(Pod, old.key), after.machines[node].pods.get(uid)
             if pod is None or pod.metadata.uid != uid or new is None:
                 continue
             reported = {(s.name, s.restart_count) for s in container_statuses(pod) if s.ready}
-            for was, run in zip(old.containers, new.containers, strict=False):
-                is_lost = was.ready and not run.ready and run.state == "running"
-                if is_lost and run.behaviour is None and (run.name, run.restarts) in reported:
+            for old_run, run in zip(old.containers, new.containers, strict=False):
+                lost_readiness = old_run.ready and not run.ready and run.state == "running"
+                if (
+                    lost_readiness
+                    and run.behaviour is None
+                    and (run.name, run.restarts) in reported
+                ):
                     yield (
                         f"container {run.name} of pod {old.key} is no longer ready after "
-                        f"{seen.process} restarted, although no probe has failed"
+                        f"{event.process} restarted, although no probe has failed"
                     )
 
 
@@ -66,20 +71,20 @@ def kubelet_keeps_pod_history_across_reboot(
     Its init containers run again, unless its restart policy is Never. An app container that had
     exited keeps its exit code, and one that was running counts as failed.
     """
-    for seen in observed:
-        view = view_for_pod_sync(before, seen.node, seen.pod)
-        pod, sandbox = view.get(Pod, seen.pod), after.machines[seen.node].pods.get(seen.uid)
-        if pod is None or pod.metadata.uid != seen.uid or sandbox is None:
+    for event in observed:
+        view = view_for_pod_sync(before, event.node, event.pod)
+        pod, sandbox = view.get(Pod, event.pod), after.machines[event.node].pods.get(event.uid)
+        if pod is None or pod.metadata.uid != event.uid or sandbox is None:
             continue
         expected = view.now if pod.status.start_time is None else pod.status.start_time
         if sandbox.start_time != expected:
-            yield f"{seen.sentence()} with startTime={sandbox.start_time}; expected {expected}"
+            yield f"{event.sentence()} with startTime={sandbox.start_time}; expected {expected}"
         statuses = {each.name: each for each in container_statuses(pod)}
         for run in sandbox.containers:
             if run.name in statuses and (
                 error := _status_error_after_reboot(pod, run, statuses[run.name])
             ):
-                yield f"{seen.sentence()} again, but container {run.name} {error}"
+                yield f"{event.sentence()} again, but container {run.name} {error}"
 
 
 def _status_error_after_reboot(pod: Pod, run: ContainerRun, status: ContainerStatus) -> str:
@@ -111,6 +116,7 @@ def pod_ready_transition_time_is_current(
             continue
         for uid, sandbox in machine.pods.items():
             old = old_machine.pods.get(uid)
+            # ``gated``: a readiness gate is not satisfied. ``overdue``: past activeDeadlineSeconds.
             if sandbox is old or not sandbox.ready or sandbox.gated or sandbox.overdue:
                 continue
             if old is None or not old.ready or old.gated:

@@ -50,6 +50,7 @@ def resource_usage(sandbox: Sandbox, resource: str, now: int) -> int:
     """Return the bytes that the pod uses. A terminated container holds disk space but no memory."""
     total = 0
     for run in sandbox.containers:
+        # ``leaks`` and ``writes`` are the growth of memory and disk usage, in bytes per second.
         behaviour = run.behaviour
         if behaviour is None or run.started_at is None:
             continue
@@ -66,12 +67,12 @@ def is_under_pressure(machine: Machine, resource: str, now: int) -> bool:
     """Return whether less than the threshold is free: 100Mi of memory, or 15 % of the disk."""
     status = machine.node.status
     capacity = status.capacity.get(resource) or status.allocatable.get(resource, 0)
-    taken = sum(resource_usage(each, resource, now) for each in machine.pods.values())
+    used = sum(resource_usage(each, resource, now) for each in machine.pods.values())
     threshold = MEMORY_THRESHOLD if resource == "memory" else capacity * 15 // 100
-    return bool(capacity and taken) and capacity - taken < threshold
+    return bool(capacity and used) and capacity - used < threshold
 
 
-def cached_object(plane: ControlPlane, node: NodeName, kind: str, key: str) -> object:
+def kubelet_cached_object(plane: ControlPlane, node: NodeName, kind: str, key: str) -> object:
     """Return the object with this kind and key from the kubelet's cache, or None."""
     found = plane.informers[f"{kind}@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(key)
     return None if found is None else found.obj
@@ -108,26 +109,30 @@ def _initial_pressure_log(plane: ControlPlane) -> PressureLog:
     needs=has_scripted_containers,
 )
 def last_pressure_times(
-    known: PressureLog, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
+    log: PressureLog, before: ControlPlane, event: ReconcileBegan | Answered, after: ControlPlane
 ) -> PressureLog:
     """When each kubelet last observed each kind of pressure.
 
     A kubelet checks for pressure when it renews its Lease, after it has cleaned up deleted pods.
     """
-    if not after.config.behaviours or seen.process[:8] != KUBELET_PREFIX:
-        return known
-    node = seen.process[8:]
-    if isinstance(seen, ReconcileBegan):
-        for name in () if seen.memory.has_begun else PRESSURE_CONDITIONS:
-            known = known.discard(f"{node} {name}")  # a restarted kubelet has forgotten it
-        shown = seen.view.cache(Node).objects.get(node)
-        begun = {node: seen.view.now, f"{node} version": shown.resource_version if shown else 0}
-        return known.update(begun) if seen.key == HEARTBEAT_KEY else known
-    if isinstance(seen.request, Update) and isinstance(seen.request.obj, Lease):
+    # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
+    if not after.config.behaviours or event.process[:8] != KUBELET_PREFIX:
+        return log
+    node = event.process[8:]
+    if isinstance(event, ReconcileBegan):
+        for name in () if event.memory.has_begun else PRESSURE_CONDITIONS:
+            log = log.discard(f"{node} {name}")  # a restarted kubelet has forgotten it
+        cached_node = event.view.cache(Node).objects.get(node)
+        heartbeat = {
+            node: event.view.now,
+            f"{node} version": cached_node.resource_version if cached_node else 0,
+        }
+        return log.update(heartbeat) if event.key == HEARTBEAT_KEY else log
+    if isinstance(event.request, Update) and isinstance(event.request.obj, Lease):
         for name, resource in PRESSURE_CONDITIONS.items():
-            if is_under_pressure(before.machines[node], resource, known[node]):
-                known = known.set(f"{node} {name}", known[node])
-    return known
+            if is_under_pressure(before.machines[node], resource, log[node]):
+                log = log.set(f"{node} {name}", log[node])
+    return log
 
 
 @transition(
@@ -143,34 +148,34 @@ def node_pressure_condition_matches_pressure(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered | Asked | ReconcileRan, ...],
-    known: PressureLog,
+    log: PressureLog,
 ) -> Iterator[str]:
     """A pressure condition is True while the node is under that pressure and for five minutes
     after.
     """
     if not after.config.behaviours:
         return
-    was_refused = any(isinstance(each, Answered) and not each.response.ok for each in observed)
-    for seen in observed:
-        if seen.process[:8] != KUBELET_PREFIX or isinstance(seen, Answered):
+    has_failed = any(isinstance(each, Answered) and not each.response.ok for each in observed)
+    for event in observed:
+        if event.process[:8] != KUBELET_PREFIX or isinstance(event, Answered):
             continue
-        name = seen.process[8:]
-        if isinstance(seen, Asked):
-            node = seen.request.obj if isinstance(seen.request, UpdateStatus) else None
+        name = event.process[8:]
+        if isinstance(event, Asked):
+            node = event.request.obj if isinstance(event.request, UpdateStatus) else None
         else:
             stored = after.store.keys.get(store_key(Node.kind, name))
-            if was_refused or not stored or stored.mod_revision != known.get(f"{name} version"):
+            if has_failed or not stored or stored.mod_revision != log.get(f"{name} version"):
                 continue  # the write failed, or the kubelet's cached Node was stale
-            node = stored.value if seen.key == HEARTBEAT_KEY else None
+            node = stored.value if event.key == HEARTBEAT_KEY else None
         if not isinstance(node, Node):
             continue
         conditions = {each.type for each in node.status.conditions if each.status == "True"}
         for each in PRESSURE_CONDITIONS:
-            last = known.get(f"{name} {each}")
-            expected = last is not None and known[name] < last + PRESSURE_TRANSITION_PERIOD
+            last = log.get(f"{name} {each}")
+            expected = last is not None and log[name] < last + PRESSURE_TRANSITION_PERIOD
             if (each in conditions) != expected:
                 yield (
-                    f"{seen.sentence()}: condition {each} is {each in conditions}; expected "
+                    f"{event.sentence()}: condition {each} is {each in conditions}; expected "
                     f"{expected}"
                 )
 
@@ -182,7 +187,7 @@ def node_pressure_condition_matches_pressure(
     ghosts=(last_kubelet_sync,),
 )
 def kubelet_evicts_by_pressure_ranking(
-    before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart
+    before: ControlPlane, action: Action, after: ControlPlane, sync_start: SyncStart
 ) -> Iterator[str]:
     """A kubelet evicts only under pressure, and picks the pod that ranks first for eviction.
 
@@ -194,7 +199,7 @@ def kubelet_evicts_by_pressure_ranking(
         old_machine = before.machines.get(node)
         if old_machine is None or machine.pods is old_machine.pods:
             continue
-        if not is_current_sync(look, after, KUBELET_PREFIX + node, HEARTBEAT_KEY):
+        if not is_current_sync(sync_start, after, KUBELET_PREFIX + node, HEARTBEAT_KEY):
             continue
         now = process_clock(after, KUBELET_PREFIX + node)
         for uid, sandbox in machine.pods.items():
@@ -225,7 +230,7 @@ def _eviction_ranks(
 ) -> Iterator[tuple[str, tuple[bool, int, int]]]:
     """Yield (UID, rank) for each evictable pod. The lowest rank is evicted first."""
     for uid, sandbox in machine.pods.items():
-        pod = cached_object(plane, node, Pod.kind, sandbox.key)
+        pod = kubelet_cached_object(plane, node, Pod.kind, sandbox.key)
         usage = resource_usage(sandbox, resource, now)
         if not isinstance(pod, Pod) or pod.metadata.uid != uid or is_terminal(pod) or not usage:
             continue
@@ -248,7 +253,7 @@ def kubelet_evicts_under_node_pressure(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """At each heartbeat, a node under pressure is evicting a pod, if any pod can be evicted.
 
@@ -257,13 +262,13 @@ def kubelet_evicts_under_node_pressure(
     """
     if not after.config.behaviours:
         return
-    for seen in observed:
-        if not isinstance(getattr(seen.request, "obj", None), Lease) or seen.response.code == 404:
+    for event in observed:
+        if not isinstance(getattr(event.request, "obj", None), Lease) or event.response.code == 404:
             continue
-        if not is_current_sync(look, after, seen.process, HEARTBEAT_KEY):
+        if not is_current_sync(sync_start, after, event.process, HEARTBEAT_KEY):
             continue
-        node = NodeName(seen.process[8:])
-        machine, now = after.machines[node], process_clock(after, seen.process)
+        node = NodeName(event.process[8:])
+        machine, now = after.machines[node], process_clock(after, event.process)
         if machine.attaches or any(each.evicted for each in machine.pods.values()):
             continue
         scarce = [

@@ -42,6 +42,7 @@ from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import ProcessName
 
 LEASE_RENEW_INTERVAL = 10
+"""Seconds between two renewals of a node's Lease."""
 
 
 def _is_queued_or_syncing(process: Process, key: str) -> bool:
@@ -59,7 +60,7 @@ def _next_sync_time(process: Process, key: str) -> int | None:
     ghosts=(failed_status_updates,),
 )
 def kubelet_synced_pod_matches_stored_pod(
-    before: ControlPlane, action: Action, after: ControlPlane, in_doubt: frozenset[str]
+    before: ControlPlane, action: Action, after: ControlPlane, failed_updates: frozenset[str]
 ) -> Iterator[str]:
     """Once a kubelet has synced a pod's latest version, the node and the stored pod agree.
 
@@ -82,7 +83,7 @@ def kubelet_synced_pod_matches_stored_pod(
                 continue
             uid = "" if is_static_pod(machine, key) else pod.metadata.uid
             if _is_queued_or_syncing(process, key) or (
-                uid in in_doubt and _next_sync_time(process, key)
+                uid in failed_updates and _next_sync_time(process, key)
             ):
                 continue
             for error in _find_pod_errors(before, machine, pod, _next_sync_time(process, key)):
@@ -102,6 +103,7 @@ def kubelet_synced_pod_matches_stored_pod(
 def _find_pod_errors(
     plane: ControlPlane, machine: Machine, pod: Pod, next_sync: int | None
 ) -> Iterator[str]:
+    """Yield each disagreement between a stored pod and its containers on the node."""
     sandbox = sandbox_of(machine, pod)
     holds_capacity = sandbox is not None and sandbox.state != "stopped"
     if sandbox is not None and sandbox.uid != pod.metadata.uid:  # a mirror pod
@@ -121,6 +123,7 @@ def _find_pod_errors(
             yield "the pod has been evicted and is not reported as Failed"
     else:
         yield from _find_termination_errors(pod, sandbox, next_sync)
+        # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.
         if not (is_deleting(pod) and sandbox.is_known):
             yield from find_pod_status_errors(pod, sandbox, plane.config.granted)
         elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox)):
@@ -143,6 +146,7 @@ def _find_termination_errors(pod: Pod, sandbox: Sandbox, next_sync: int | None) 
             yield f"its containers do not get SIGTERM at t={hook_ends} s, when they should"
         return
     running = [run for run in sandbox.containers if run.state == "running"]
+    # Sidecars stop only after all other containers, the last one first.
     for run in [each for each in running if each.stage != "sidecar"] or running[-1:]:
         if (
             run.ends_at is None
@@ -164,21 +168,23 @@ def kubelet_renews_node_lease(
     observed: tuple[ReconcileBegan | Asked | Answered | ReconcileRan, ...],
 ) -> Iterator[str]:
     """Each heartbeat renews the node's Lease, and the next one follows within ten seconds."""
-    for seen in observed:
-        sent = (getattr(e.request, "obj", None) for e in observed if isinstance(e, Asked))
-        if isinstance(seen, Answered):
-            if seen.response.code == 404 and _is_lease_update(seen.request):  # noqa: SIM102
-                if not any(isinstance(each, Lease) for each in sent):
-                    yield f"{seen.sentence()}, but does not create the missing Lease"
-        elif seen.key != HEARTBEAT_KEY:
+    for event in observed:
+        sent_objects = (getattr(e.request, "obj", None) for e in observed if isinstance(e, Asked))
+        if isinstance(event, Answered):
+            if event.response.code == 404 and _is_lease_update(event.request):  # noqa: SIM102
+                if not any(isinstance(each, Lease) for each in sent_objects):
+                    yield f"{event.sentence()}, but does not create the missing Lease"
+        elif event.key != HEARTBEAT_KEY:
             continue
-        elif isinstance(seen, ReconcileBegan):
-            if not any(isinstance(e, Lease) and e.spec.renew_time == seen.view.now for e in sent):
-                yield f"{seen.sentence()}, but does not renew its Lease"
-        elif isinstance(seen, ReconcileRan) and (
-            seen.requeue_after is None or seen.requeue_after > LEASE_RENEW_INTERVAL
+        elif isinstance(event, ReconcileBegan):
+            if not any(
+                isinstance(e, Lease) and e.spec.renew_time == event.view.now for e in sent_objects
+            ):
+                yield f"{event.sentence()}, but does not renew its Lease"
+        elif isinstance(event, ReconcileRan) and (
+            event.requeue_after is None or event.requeue_after > LEASE_RENEW_INTERVAL
         ):
-            yield f"{seen.sentence()}, but schedules no heartbeat within {LEASE_RENEW_INTERVAL} s"
+            yield f"{event.sentence()}, but schedules no heartbeat within {LEASE_RENEW_INTERVAL} s"
 
 
 @transition(
@@ -196,10 +202,10 @@ def kubelet_does_not_hot_loop(
     """A kubelet syncs a pod again immediately only after a failed request."""
     if any(isinstance(each, Answered) and not each.response.ok for each in observed):
         return
-    for seen in observed:
-        if isinstance(seen, ReconcileRan) and seen.requeue_after is not None:  # noqa: SIM102
-            if seen.requeue_after <= 0:
-                yield f"{seen.sentence()}, and syncs it again at once, although no request failed"
+    for event in observed:
+        if isinstance(event, ReconcileRan) and event.requeue_after is not None:  # noqa: SIM102
+            if event.requeue_after <= 0:
+                yield f"{event.sentence()}, and syncs it again at once, although no request failed"
 
 
 def _is_lease_update(request: Request) -> bool:

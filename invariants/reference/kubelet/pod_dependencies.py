@@ -72,25 +72,27 @@ def container_starts_only_with_image_config_and_volumes(
         if violates_run_as_non_root(pod.spec, container):
             yield f"{name} was started as root, although it has runAsNonRoot"
         namespace = pod.metadata.namespace
+        # ``mounted`` and ``given`` hold the revisions that the volumes and the environment came
+        # from.
         from_volumes, from_env = volume_references(pod.spec), env_references(container)
         for references, versions in ((from_volumes, sandbox.mounted), (from_env, run.given)):
-            for kind, wanted, key in references:
-                read = f"{kind} {namespace}/{wanted}"
-                if read in after.config.granted:
+            for kind, object_name, key in references:
+                dependency = f"{kind} {namespace}/{object_name}"
+                if dependency in after.config.granted:
                     continue
-                if read not in versions:
-                    yield f"{name} was started without the required {read}"
+                if dependency not in versions:
+                    yield f"{name} was started without the required {dependency}"
                     continue
-                current = after.store.keys.get(store_key(kind, f"{namespace}/{wanted}"))
-                if not key or current is None or current.mod_revision != versions[read]:
+                current = after.store.keys.get(store_key(kind, f"{namespace}/{object_name}"))
+                if not key or current is None or current.mod_revision != versions[dependency]:
                     continue
                 binary = current.value.rest.get("binaryData") if references is from_volumes else ()
                 if key not in {*current.value.data, *(binary or ())}:
-                    yield f"{name} was started without the required key {key} of {read}"
-        claims = len(claim_keys(pod))
-        if after.machines[node].attaches and len(sandbox.volumes) != claims:
+                    yield f"{name} was started without the required key {key} of {dependency}"
+        claim_count = len(claim_keys(pod))
+        if after.machines[node].attaches and len(sandbox.volumes) != claim_count:
             yield (
-                f"{name} was started with {len(sandbox.volumes)} of its {claims} persistent "
+                f"{name} was started with {len(sandbox.volumes)} of its {claim_count} persistent "
                 "volumes mounted"
             )
 
@@ -105,15 +107,15 @@ def container_starts_only_with_image_config_and_volumes(
 def reads_may_be_outdated(
     outdated: bool,
     before: ControlPlane,
-    seen: ReconcileBegan | Answered | ApiEvent,
+    event: ReconcileBegan | Answered | ApiEvent,
     after: ControlPlane,
 ) -> bool:
     """Whether a request failed, or what a pod depends on changed, since a kubelet began a sync."""
-    if isinstance(seen, ApiEvent):
-        return outdated or seen.kind in _DEPENDENCY_KINDS
-    if isinstance(seen, Answered):
-        return outdated or not (seen.response.ok or seen.response.code == 404)
-    return outdated and not seen.process.startswith(KUBELET_PREFIX)
+    if isinstance(event, ApiEvent):
+        return outdated or event.kind in _DEPENDENCY_KINDS
+    if isinstance(event, Answered):
+        return outdated or not (event.response.ok or event.response.code == 404)
+    return outdated and not event.process.startswith(KUBELET_PREFIX)
 
 
 @transition(
@@ -128,11 +130,11 @@ def kubelet_sync_starts_container_with_dependencies(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
     outdated: bool,
 ) -> Iterator[str]:
     """A pod sync does not leave the next container waiting if everything that it needs exists."""
-    for sync in () if outdated else completed_pod_syncs(after, observed, look):
+    for sync in () if outdated else completed_pod_syncs(after, observed, sync_start):
         unfinished = (
             run
             for run in sync.runs
@@ -160,14 +162,16 @@ def kubelet_sync_starts_container_with_dependencies(
     ghosts=(last_kubelet_sync, reads_may_be_outdated),
 )
 def container_start_rereads_env_config(
-    before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart, outdated: bool
+    before: ControlPlane, action: Action, after: ControlPlane, sync_start: SyncStart, outdated: bool
 ) -> Iterator[str]:
     """Each start of a container reads the ConfigMaps and Secrets of its environment again."""
     for node, sandbox, run, _ in () if outdated else started_containers(before, after):
         pod = cached_pod_of(after, node, sandbox)
         container = None if pod is None else container_of(pod, run.name)
         if not (
-            pod and container and is_current_sync(look, after, KUBELET_PREFIX + node, sandbox.key)
+            pod
+            and container
+            and is_current_sync(sync_start, after, KUBELET_PREFIX + node, sandbox.key)
         ):
             continue
         for kind, source, _ in env_references(container, optional=True):
@@ -197,17 +201,20 @@ def container_waits_on_config_read_error(
     """
     if len(observed) != 1 or not isinstance(observed[0].request, Get):
         return
-    seen, kind = observed[0], observed[0].request.kind
-    if kind not in ("ConfigMap", "Secret") or seen.response.code < MIN_SERVER_ERROR_CODE:
+    event, kind = observed[0], observed[0].request.kind
+    if kind not in ("ConfigMap", "Secret") or event.response.code < MIN_SERVER_ERROR_CODE:
         return
-    first = [
+    first_starts = [
         sandbox
-        for node, sandbox, _, was in started_containers(before, after)
-        if KUBELET_PREFIX + node == seen.process and (was is None or was.started_at is None)
+        for node, sandbox, _, previous in started_containers(before, after)
+        if KUBELET_PREFIX + node == event.process
+        and (previous is None or previous.started_at is None)
     ]
-    if first and first.count(first[0]) == len(first[0].containers):
+    # The list has the pod once per container that started. This means that all of them did.
+    if first_starts and first_starts.count(first_starts[0]) == len(first_starts[0].containers):
         yield (
-            f"{seen.sentence()}, but pod {first[0].key} starts without that {kind}; a server "
+            f"{event.sentence()}, but pod {first_starts[0].key} "
+            f"starts without that {kind}; a server "
             "error must not be treated as NotFound"
         )
 
@@ -216,8 +223,8 @@ def has_sub_path_only_volume(pod: Pod) -> bool:
     """Return whether the pod mounts some volume only through ``subPath``."""
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     mounts = [mount for each in containers for mount in each.rest.get("volumeMounts") or ()]
-    whole = {each.get("name") for each in mounts if not each.get("subPath")}
-    return any(each.get("name") not in whole for each in mounts)
+    fully_mounted = {each.get("name") for each in mounts if not each.get("subPath")}
+    return any(each.get("name") not in fully_mounted for each in mounts)
 
 
 @transition(
@@ -232,19 +239,19 @@ def kubelet_makes_no_needless_delete_or_refresh(
     """A kubelet deletes no active pod or current mirror pod, and does not refresh ``subPath``
     mounts.
     """
-    for seen in observed:
-        request = seen.request
+    for event in observed:
+        request = event.request
         if isinstance(request, Delete):
-            pod = seen.view.get(Pod, request.key)
-            static_pods = after.machines[seen.process[8:]].static
+            pod = event.view.get(Pod, request.key)
+            static_pods = after.machines[event.process[8:]].static
             uid = next(
                 (each.metadata.uid for each in static_pods if key_of(each) == request.key), None
             )
             is_current = pod and uid in (None, pod.metadata.annotations.get(MIRROR_ANNOTATION))
             if pod and is_current and not is_deleting(pod) and not is_terminal(pod):
-                yield f"{seen.sentence()}, although the pod is active and is not being deleted"
+                yield f"{event.sentence()}, although the pod is active and is not being deleted"
         elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):
-            pod = seen.view.get(Pod, str(seen.key))
+            pod = event.view.get(Pod, str(event.key))
             if (
                 pod
                 and not any(
@@ -256,7 +263,7 @@ def kubelet_makes_no_needless_delete_or_refresh(
                 sandbox = after.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
                 if sandbox and all(run.state == "running" for run in sandbox.containers):
                     yield (
-                        f"{seen.sentence()}, but pod {sandbox.key} mounts it only through "
+                        f"{event.sentence()}, but pod {sandbox.key} mounts it only through "
                         "subPath, which is never refreshed"
                     )
 
@@ -277,10 +284,10 @@ def mounted_config_resyncs_every_minute(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """A running pod that mounts a ConfigMap or Secret is synced at least once a minute."""
-    for sync in completed_pod_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, sync_start):
         if (
             any(volume_references(sync.pod.spec, refreshed=True))
             and sync.sandbox is not None
@@ -306,10 +313,10 @@ def kubelet_sync_refreshes_mounted_config(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
     outdated: bool,
 ) -> Iterator[str]:
     """Each sync of a running pod brings its ConfigMap and Secret volumes up to date."""
-    for sync in () if outdated else completed_pod_syncs(after, observed, look):
+    for sync in () if outdated else completed_pod_syncs(after, observed, sync_start):
         if sync.sandbox is not None:
             yield from find_stale_mounts(after, sync.machine.name, sync.pod, sync.sandbox)

@@ -48,20 +48,27 @@ def _containers_as_reported(
 
 
 def find_pod_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
-    """Yield each difference between the pod's status and its containers."""
+    """Yield each difference between the pod's status and its containers.
+
+    ``granted`` is the configuration's field of that name. It decides which readiness gates apply.
+    """
     creating_reason = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
     any_running = any(run.state == "running" for run in sandbox.containers)
     sandbox = evolve(
         sandbox, containers=tuple(_containers_as_reported(pod, sandbox, creating_reason))
     )
-    reported, actual = pod.status.phase, expected_phase(pod, sandbox)
-    if any_running and actual in ("Succeeded", "Failed"):  # sidecars must stop first
-        is_early = any(r.state == "waiting" and r.exit_code is None for r in sandbox.containers)
-        actual = "Pending" if is_early else "Running"
-    if reported != actual:
-        yield f"the reported phase is {reported}; expected {actual}"
-    inits = {each.name for each in pod.spec.init_containers if each.restart_policy != "Always"}
-    ready = actual == "Running" and all(r.ready for r in sandbox.containers if r.name not in inits)
+    reported, phase = pod.status.phase, expected_phase(pod, sandbox)
+    if any_running and phase in ("Succeeded", "Failed"):  # sidecars must stop first
+        has_unstarted = any(
+            r.state == "waiting" and r.exit_code is None for r in sandbox.containers
+        )
+        phase = "Pending" if has_unstarted else "Running"
+    if reported != phase:
+        yield f"the reported phase is {reported}; expected {phase}"
+    init_names = {each.name for each in pod.spec.init_containers if each.restart_policy != "Always"}
+    ready = phase == "Running" and all(
+        r.ready for r in sandbox.containers if r.name not in init_names
+    )
     conditions = {each.type for each in pod.status.conditions if each.status == "True"}
     ready = (
         ready and not sandbox.overdue and conditions >= required_readiness_gates(pod.spec, granted)
@@ -70,7 +77,7 @@ def find_pod_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...])
         yield f"the status reports Ready={is_ready(pod)}; expected Ready={ready}"
     if pod.status.start_time != sandbox.start_time:
         yield f"the status reports startTime={pod.status.start_time}; expected {sandbox.start_time}"
-    if any_running and not pod.status.pod_ip and actual == "Running":
+    if any_running and not pod.status.pod_ip and phase == "Running":
         yield "the status has no podIP, although the pod is running"
     runs = {run.name: run for run in sandbox.containers}
     statuses = container_statuses(pod)
@@ -105,11 +112,12 @@ def _reported_details(status: ContainerStatus) -> tuple[str, int | None, int | N
     """Return the reported (reason, start time, previous exit code) of a container."""
     state, last = status.state, status.last_state.terminated
     reason = getattr(state.waiting or state.terminated, "reason", "")
-    began = getattr(state.running or state.terminated, "started_at", None)
-    return reason, began, None if last is None else last.exit_code
+    started_at = getattr(state.running or state.terminated, "started_at", None)
+    return reason, started_at, None if last is None else last.exit_code
 
 
 def _actual_details(run: ContainerRun, creating_reason: str) -> tuple[str, int | None, int | None]:
+    """Return the (reason, start time, previous exit code) that a container must report."""
     if run.state == "ended":
         return run.ended_for or ("Error" if run.exit_code else "Completed"), run.started_at, None
     if run.state == "running":
@@ -127,6 +135,7 @@ def _state_and_exit_code(state: object) -> tuple[str, int | None]:
 
 
 def _actual_status(run: ContainerRun) -> tuple[int, bool, tuple[str, int | None]]:
+    """Return the (restartCount, ready, (state, exit code)) that a container must report."""
     state = {"running": "running", "ended": "terminated"}.get(run.state, "waiting")
     ready = run.ready or (run.stage, run.state, run.exit_code) == ("init", "ended", 0)
     return run.restarts, ready, (state, run.exit_code if state == "terminated" else None)
@@ -139,24 +148,25 @@ def pod_status_matches_containers(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
     """A kubelet reports a pod's phase, readiness and container statuses as they are on the node."""
-    for seen in observed:
-        if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
+    for event in observed:
+        # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
+        if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
             continue
-        pod = seen.request.obj
+        pod = event.request.obj
         if not isinstance(pod, Pod):
             continue
-        sandbox = sandbox_of(after.machines[seen.process[8:]], pod)
+        sandbox = sandbox_of(after.machines[event.process[8:]], pod)
         if sandbox is None or sandbox.state == "stopped":
             if not is_terminal(pod):
                 yield (
-                    f"{seen.sentence()} with phase {pod.status.phase}, but none of the pod's "
+                    f"{event.sentence()} with phase {pod.status.phase}, but none of the pod's "
                     "containers run on the node"
                 )
             continue
         if sandbox.evicted:
             continue
         for difference in find_pod_status_errors(pod, sandbox, after.config.granted):
-            yield f"{seen.sentence()}: {difference}"
+            yield f"{event.sentence()}: {difference}"
 
 
 @ghost(
@@ -167,13 +177,14 @@ def pod_status_matches_containers(
     by=(KUBELET_PREFIX,),
 )
 def failed_status_updates(
-    uids: frozenset[str], before: ControlPlane, seen: Answered, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, event: Answered, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the objects whose last status update by a kubelet returned an error."""
-    if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
+    if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
         return uids
-    uid = seen.request.obj.metadata.uid
-    return uids ^ {uid} if seen.response.ok == (uid in uids) else uids
+    uid = event.request.obj.metadata.uid
+    # A failure adds the UID, and a success removes it.
+    return uids ^ {uid} if event.response.ok == (uid in uids) else uids
 
 
 @transition(
@@ -188,20 +199,23 @@ def kubelet_skips_unchanged_status_write(
     action: Action,
     after: ControlPlane,
     observed: tuple[Asked, ...],
-    in_doubt: frozenset[str],
+    failed_updates: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet does not write a status that both its cache and the API server already have.
 
     A sync in which a write has failed is exempt, because the kubelet cannot know the stored status.
     """
-    for seen in observed:
-        if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
+    for event in observed:
+        if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
             continue
-        if not seen.first and seen.request.obj.metadata.uid in in_doubt:
+        if not event.first and event.request.obj.metadata.uid in failed_updates:
             continue
-        obj = seen.request.obj
-        cached, current = seen.view.get(type(obj), key_of(obj)), after.object(obj.kind, key_of(obj))
+        obj = event.request.obj
+        cached, current = (
+            event.view.get(type(obj), key_of(obj)),
+            after.object(obj.kind, key_of(obj)),
+        )
         if cached is None or current is None or not obj.metadata.uid:
             continue
         if cached.status == obj.status == current.status:
-            yield f"{seen.sentence()}, but the status has not changed"
+            yield f"{event.sentence()}, but the status has not changed"

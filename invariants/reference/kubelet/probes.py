@@ -47,12 +47,14 @@ def container_state_follows_probe_thresholds(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """A container is started, ready or killed exactly when its probes reach their thresholds."""
     if not after.config.behaviours:
         return
-    for sync in completed_pod_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, sync_start):
+        # Each probed container comes with its expected probe results. ``up`` is when it counts as
+        # started, and ``killed`` is the (time, probe name) of the failure that restarts it.
         for run, timeline in sync.lives:
             may_be_ready = timeline.is_ready(sync.now) or timeline.is_over(sync.now)
             if run.started_at == sync.now and (not run.ready or may_be_ready):
@@ -93,12 +95,12 @@ def kubelet_syncs_by_next_probe_result(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """A kubelet syncs a pod again no later than the next change of a probe result."""
     if not after.config.behaviours:
         return
-    for sync in completed_pod_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, sync_start):
         for run, timeline in sync.lives:
             next_change = timeline.next_turn(sync.now)
             if (
@@ -124,10 +126,10 @@ def readiness_probes_continue_during_termination(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """The containers of a deleted pod follow their readiness probes until they exit."""
-    for sync in completed_pod_syncs(after, observed, look, deleted=True):
+    for sync in completed_pod_syncs(after, observed, sync_start, deleted=True):
         for run in sync.sandbox.containers if sync.sandbox else ():
             container = container_of(sync.pod, run.name)
             if not (container and container.readiness_probe and run.behaviour):
@@ -136,11 +138,14 @@ def readiness_probes_continue_during_termination(
             if timeline is None or timeline.is_over(sync.now):
                 continue
             name = f"container {run.name} of terminating pod {key_of(sync.pod)}"
-            turn = timeline.next_turn(sync.now)
+            next_change = timeline.next_turn(sync.now)
             if run.ready != timeline.is_ready(sync.now):
                 yield f"{name} has ready={run.ready}, which contradicts its readiness probe"
-            elif turn is not None and not sync.looks_again_by(turn):
-                yield f"a probe result of {name} changes at t={turn} s, but no sync is scheduled"
+            elif next_change is not None and not sync.looks_again_by(next_change):
+                yield (
+                    f"a probe result of {name} changes at "
+                    f"t={next_change} s, but no sync is scheduled"
+                )
 
 
 @transition(
@@ -164,7 +169,7 @@ def container_ready_only_after_readiness_probe(
                     pod = cached_pod(after, name, sandbox.key)
                     if pod is None or _inherits_readiness(before, name, pod, run):
                         continue
-                    if pod.metadata.uid == uid and _has_readiness_probe(pod, run.name):
+                    if pod.metadata.uid == uid and _has_readiness_or_startup_probe(pod, run.name):
                         yield (
                             f"container {run.name} of pod {key_of(pod)} is marked ready on node "
                             f"{name}, although its readiness probe has not succeeded"
@@ -206,13 +211,13 @@ def probe_kills_only_at_failure_threshold(
             continue
         for uid, sandbox in machine.pods.items():
             old = old_machine.pods.get(uid, sandbox)
-            for was, run in zip(old.containers, sandbox.containers, strict=False):
-                if was.stopped_for or not run.stopped_for or was.state != "running":
+            for old_run, run in zip(old.containers, sandbox.containers, strict=False):
+                if old_run.stopped_for or not run.stopped_for or old_run.state != "running":
                     continue
                 view = view_for_pod_sync(before, node, sandbox.key)
                 pod = view.get(Pod, sandbox.key)
                 container = container_of(pod, run.name) if pod and pod.metadata.uid == uid else None
-                if container and not simulate_probes(container, was).is_over(view.now):
+                if container and not simulate_probes(container, old_run).is_over(view.now):
                     yield (
                         f"container {run.name} of pod {sandbox.key} is killed, although its "
                         f"{run.stopped_for} probe has not reached its failureThreshold"
@@ -228,17 +233,17 @@ def _inherits_readiness(plane: ControlPlane, node: str, pod: Pod, run: Container
     return not memory.has_begun and (run.name, run.restarts) in reported_ready
 
 
-def _newly_ready_containers(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
+def _newly_ready_containers(sandbox: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
     """Yield the containers that have just become ready and have no configured behaviour."""
     runs = {run.name: run for run in before.containers} if before is not None else {}
-    for run in now.containers:
-        was = runs.get(run.name)
-        same = was is not None and was.ready and was.restarts == run.restarts
-        if run.ready and run.behaviour is None and not same:
+    for run in sandbox.containers:
+        old_run = runs.get(run.name)
+        was_ready = old_run is not None and old_run.ready and old_run.restarts == run.restarts
+        if run.ready and run.behaviour is None and not was_ready:
             yield run
 
 
-def _has_readiness_probe(pod: Pod, name: str) -> bool:
+def _has_readiness_or_startup_probe(pod: Pod, name: str) -> bool:
     """Return whether a readiness or startup probe must succeed before the container is ready."""
     container = container_of(pod, name)
     return container is not None and bool(
@@ -254,14 +259,19 @@ def _failed_containers(sandbox: Sandbox) -> list[ContainerRun]:
 
 
 def _self_failed_pods(before: ControlPlane | None, after: ControlPlane) -> Iterator[str]:
+    """Yield the UIDs of the pods whose containers failed by script, crash or reboot.
+
+    That excludes an unscripted container that failed in a step of its kubelet. ``before`` is None
+    for the initial state, in which every failure counts.
+    """
     for node, machine in after.machines.items():
         old = None if before is None else before.machines.get(node)
         for uid, sandbox in () if old is machine else machine.pods.items():
-            was = None if old is None else old.pods.get(uid)
-            failed = [] if was is sandbox else _failed_containers(sandbox)
+            old_sandbox = None if old is None else old.pods.get(uid)
+            failed = [] if old_sandbox is sandbox else _failed_containers(sandbox)
             if failed and (
                 before is None
-                or was is None  # restored from its status after a reboot
+                or old_sandbox is None  # restored from its status after a reboot
                 or any(run.behaviour for run in failed)
                 or not _is_kubelet_step(before, after, node)
             ):
@@ -269,15 +279,16 @@ def _self_failed_pods(before: ControlPlane | None, after: ControlPlane) -> Itera
 
 
 def _is_kubelet_step(before: ControlPlane, after: ControlPlane, node: str) -> bool:
+    """Return whether the node's kubelet began or continued a sync in this step."""
     name = ProcessName(f"{KUBELET_PREFIX}{node}")
-    was, now = before.processes.get(name), after.processes[name]
-    if was is None or not (was.up and now.up):
+    old, new = before.processes.get(name), after.processes[name]
+    if old is None or not (old.up and new.up):
         return False
-    return was.running is not now.running or len(now.queue) < len(was.queue)
+    return old.running is not new.running or len(new.queue) < len(old.queue)
 
 
 @trigger("kube", when=machines, initially=lambda p: _self_failed_pods(None, p))
-def pod_failed_by_itself(before: ControlPlane, seen: None, after: ControlPlane) -> TriggerResult:
+def pod_failed_by_itself(before: ControlPlane, event: None, after: ControlPlane) -> TriggerResult:
     """A container crashes, is overloaded, follows its script or loses its node."""
     return _self_failed_pods(before, after)
 
@@ -286,6 +297,7 @@ def pod_failed_by_itself(before: ControlPlane, seen: None, after: ControlPlane) 
     "kube",
     source="kubernetes/website issue 39911",
     when=machines,
+    # Anomaly H12: one pod fails, its load slows the others, and liveness probes restart them all.
     anomaly="H12",
     unless=pod_failed_by_itself,
 )

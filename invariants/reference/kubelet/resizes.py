@@ -22,6 +22,7 @@ from wavetank.model.machines.machine import Sandbox
 
 
 def _pod_resource_sizes(spec: PodSpec) -> PodResources:
+    """Return the pod-level resources, followed by those of each container."""
     return spec.resources, *(each.resources for each in (*spec.init_containers, *spec.containers))
 
 
@@ -35,15 +36,16 @@ def kubelet_sync_allocates_resize_if_it_fits(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
     """A pod sync allocates all desired requests and limits if they fit, and otherwise none."""
-    for seen in observed:
-        pod = seen.view.get(Pod, str(seen.key))
+    for event in observed:
+        pod = event.view.get(Pod, str(event.key))
+        # A pod of generation 1 has never been resized.
         if pod is None or pod.metadata.generation < 2 or not is_active(pod):
             continue
         node, uid = pod.spec.node_name, pod.metadata.uid
         old, new = (each.machines[node].pods.get(uid) for each in (before, after))
         if not (old and new and old.allocated) or new.state != "running" or new.evicted:
             continue
-        if new.stops_since is not None or uid in after.processes[seen.process].memory.refused:
+        if new.stops_since is not None or uid in after.processes[event.process].memory.refused:
             continue
         desired = _pod_resource_sizes(pod.spec)
         reason = (
@@ -54,10 +56,11 @@ def kubelet_sync_allocates_resize_if_it_fits(
             if reason
             else (desired, effective_requests(pod.spec).discard("pods"))
         )
+        # A completed resize has no pending reason.
         if new.resize.removeprefix("Completed") != reason:
-            yield f"{seen.sentence()}: its resize is {new.resize!r}, not {reason or 'Completed'}"
+            yield f"{event.sentence()}: its resize is {new.resize!r}, not {reason or 'Completed'}"
         elif (new.allocated, new.requests) != expected:
-            yield f"{seen.sentence()}, which then lacks its {'old' if reason else 'desired'} size"
+            yield f"{event.sentence()}, which then lacks its {'old' if reason else 'desired'} size"
 
 
 def find_resize_status_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
@@ -67,6 +70,10 @@ def find_resize_status_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     if pending_resize_reason(pod) != sandbox.resize.removeprefix("Completed"):
         yield f"PodResizePending does not show that the resize is {sandbox.resize}"
     listed = _pod_resource_sizes(spec_with_max_resources(pod, with_desired=False))
-    for shown, held in zip(listed, sandbox.allocated, strict=True):
-        if shown and held and (shown.requests, shown.limits) != (held.requests, held.limits):
+    for reported, allocated in zip(listed, sandbox.allocated, strict=True):
+        if (
+            reported
+            and allocated
+            and (reported.requests, reported.limits) != (allocated.requests, allocated.limits)
+        ):
             yield "it does not list the allocated requests and limits"

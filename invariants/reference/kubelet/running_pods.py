@@ -34,19 +34,21 @@ def kubelet_starts_only_pods_of_its_node(
 
     If the sync has waited for a response, the cache at the start of the sync counts.
     """
-    for seen in observed:
-        if any(key_of(pod) == seen.pod for pod in before.machines[seen.node].static):
+    for event in observed:
+        if any(key_of(pod) == event.pod for pod in before.machines[event.node].static):
             continue
-        pod = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
-        if pod is None or pod.metadata.uid != seen.uid or pod.spec.node_name != seen.node:
+        pod = view_for_pod_sync(before, event.node, event.pod).get(Pod, event.pod)
+        if pod is None or pod.metadata.uid != event.uid or pod.spec.node_name != event.node:
             yield (
-                f"{seen.sentence()}, but the kubelet's cache does not show that pod as bound to "
+                f"{event.sentence()}, but the kubelet's cache does not show that pod as bound to "
                 "the node"
             )
         elif is_terminal(pod):
-            yield f"{seen.sentence()}, although the pod is in the terminal phase {pod.status.phase}"
+            yield (
+                f"{event.sentence()}, although the pod is in the terminal phase {pod.status.phase}"
+            )
         elif is_deleting(pod):
-            yield f"{seen.sentence()}, although the pod is being deleted"
+            yield f"{event.sentence()}, although the pod is being deleted"
 
 
 @transition(
@@ -66,18 +68,18 @@ def kubelet_deletes_only_outdated_mirror_pods(
 
     A new mirror pod is owned by its Node, if that is registered, and tolerates NoExecute taints.
     """
-    for seen in observed:
-        machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
-        static = next((each for each in machine.static if key_of(each) == seen.key), None)
+    for event in observed:
+        machine = before.machines[event.process.removeprefix(KUBELET_PREFIX)]
+        static = next((each for each in machine.static if key_of(each) == event.key), None)
         if static is None:
             continue
-        if isinstance(seen, Asked):
-            if isinstance(seen.request, Create) and isinstance(seen.request.obj, Pod):
-                node = seen.view.get(Node, machine.name)
+        if isinstance(event, Asked):
+            if isinstance(event.request, Create) and isinstance(event.request.obj, Pod):
+                node = event.view.get(Node, machine.name)
                 yield from (
-                    f"{seen.sentence()}, {e}" for e in _mirror_pod_errors(seen.request.obj, node)
+                    f"{event.sentence()}, {e}" for e in _mirror_pod_errors(event.request.obj, node)
                 )
-        elif mirror := seen.view.get(Pod, key_of(static)):
+        elif mirror := event.view.get(Pod, key_of(static)):
             is_outdated = (
                 is_deleting(mirror)
                 or mirror.metadata.annotations.get(MIRROR_ANNOTATION) != static.metadata.uid
@@ -85,8 +87,8 @@ def kubelet_deletes_only_outdated_mirror_pods(
             )
             deletes = any(isinstance(getattr(e, "request", None), Delete) for e in observed)
             if deletes != is_outdated:
-                verdict = "deletes a current" if deletes else "keeps an outdated"
-                yield f"{seen.sentence()}, and {verdict} mirror pod"
+                problem = "deletes a current" if deletes else "keeps an outdated"
+                yield f"{event.sentence()}, and {problem} mirror pod"
 
 
 def _mirror_pod_errors(mirror: Pod, node: Node | None) -> Iterator[str]:

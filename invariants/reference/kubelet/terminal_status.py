@@ -38,17 +38,17 @@ SIGNAL_EXIT_CODES = (137, 143)
 
 def _pod_status_writes(observed: tuple[Asked, ...]) -> Iterator[tuple[Asked, str, Pod]]:
     """Yield (request, node, pod) for each pod status that a kubelet sends."""
-    for seen in observed:
-        if isinstance(seen.request, UpdateStatus) and isinstance(seen.request.obj, Pod):
-            yield seen, seen.process.removeprefix(KUBELET_PREFIX), seen.request.obj
+    for event in observed:
+        if isinstance(event.request, UpdateStatus) and isinstance(event.request.obj, Pod):
+            yield event, event.process.removeprefix(KUBELET_PREFIX), event.request.obj
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(PodRejected,))
 def rejected_pods(
-    uids: frozenset[str], before: ControlPlane, seen: PodRejected, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, event: PodRejected, after: ControlPlane
 ) -> frozenset[str]:
     """The UIDs of the pods that a kubelet has rejected."""
-    return uids | {seen.uid}
+    return uids | {event.uid}
 
 
 @transition(
@@ -70,24 +70,24 @@ def pod_terminal_only_after_containers_stop(
     It has Succeeded exactly if all app containers exited with code 0 and the kubelet did not fail
     it. An evicted pod is a disruption target, and an overdue one has the reason DeadlineExceeded.
     """
-    for seen, node, pod in _pod_status_writes(observed):
+    for event, node, pod in _pod_status_writes(observed):
         if not is_terminal(pod):
             continue
-        was_reported = bool(pod.status.container_statuses)
-        errors = list(_terminal_status_errors(pod)) if was_reported else []
+        has_statuses = bool(pod.status.container_statuses)
+        errors = list(_terminal_status_errors(pod)) if has_statuses else []
         current = sandbox_of(after.machines[node], pod)
         if current and current.state != "stopped" and _running_containers(current):
             errors.append(f"container {_running_containers(current)[0]} is still running")
         sandbox = sandbox_of(before.machines[node], pod)
         uid = pod.metadata.uid or pod.metadata.annotations.get("kubernetes.io/config.mirror")
         if uid in rejected and pod.status.reason:
-            errors += _container_differences(pod, sandbox) if sandbox and was_reported else ()
+            errors += _container_differences(pod, sandbox) if sandbox and has_statuses else ()
         elif sandbox is not None and sandbox.containers:
             errors += (*_container_differences(pod, sandbox), *_failure_reason_errors(pod, sandbox))
         elif current is None and not is_deleting(pod):
             errors.append("the pod was neither rejected, nor deleted, nor run on the node")
         for error in errors:
-            yield f"{seen.sentence()} with phase {pod.status.phase}, but {error}"
+            yield f"{event.sentence()} with phase {pod.status.phase}, but {error}"
 
 
 def _running_containers(sandbox: Sandbox) -> list[str]:
@@ -110,8 +110,8 @@ def _terminal_status_errors(pod: Pod) -> Iterator[str]:
     for each in container_statuses(pod):
         if each.state.running is not None:
             yield f"container {each.name} is reported as running"
-    is_failed = status.reason.startswith(FAILURE_REASONS)
-    succeeded = not is_failed and all(codes.get(c.name) == 0 for c in pod.spec.containers)
+    failed_by_kubelet = status.reason.startswith(FAILURE_REASONS)
+    succeeded = not failed_by_kubelet and all(codes.get(c.name) == 0 for c in pod.spec.containers)
     if succeeded != (status.phase == "Succeeded"):
         yield f"the exit codes are {codes} and the reason is {status.reason!r}"
 
@@ -119,11 +119,12 @@ def _terminal_status_errors(pod: Pod) -> Iterator[str]:
 def _container_differences(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield the differences between a terminal status and the containers just before it."""
     codes = _exit_codes(pod)
-    counts = {each.name: each.restart_count for each in container_statuses(pod)}
+    restart_counts = {each.name: each.restart_count for each in container_statuses(pod)}
+    # A container with a scripted behaviour may exit cleanly on SIGTERM.
     signal_codes = (0, *SIGNAL_EXIT_CODES) if sandbox.is_known else SIGNAL_EXIT_CODES
     for run in sandbox.containers:
         code, name = codes.get(run.name), f"container {run.name}"
-        if counts.get(run.name) != run.restarts:
+        if restart_counts.get(run.name) != run.restarts:
             yield f"{name} is not reported with restartCount={run.restarts}"
         elif run.state == "running":
             if code not in signal_codes:
@@ -175,21 +176,23 @@ def kubelet_preserves_pod_ip_and_foreign_conditions(
 
     It sets DisruptionTarget only when it evicts the pod, and names the pod's UID in every update.
     """
-    for seen, node, pod in _pod_status_writes(observed):
-        machine, cached = before.machines[node], seen.view.get(Pod, key_of(pod))
+    for event, node, pod in _pod_status_writes(observed):
+        machine, cached = before.machines[node], event.view.get(Pod, key_of(pod))
         sandbox = machine.pods.get(pod.metadata.uid)
         if not pod.metadata.uid and not is_static_pod(machine, key_of(pod)):
-            yield f"{seen.sentence()} without a UID, so it may change another pod of that name"
+            yield f"{event.sentence()} without a UID, so it may change another pod of that name"
         if not (cached and sandbox and sandbox.containers) or is_static_pod(machine, sandbox.key):
             continue
         if cached.status.pod_ip not in ("", pod.status.pod_ip):
-            yield f"{seen.sentence()}, which changes podIP from {cached.status.pod_ip}"
-        own: tuple[str, ...] = ("Ready", "DisruptionTarget") if sandbox.evicted else ("Ready",)
-        own += (
+            yield f"{event.sentence()}, which changes podIP from {cached.status.pod_ip}"
+        owned_types: tuple[str, ...] = (
+            ("Ready", "DisruptionTarget") if sandbox.evicted else ("Ready",)
+        )
+        owned_types += (
             ("PodResizePending",)
             if after.machines[node].pods.get(sandbox.uid, sandbox).resize
             else ()
         )
         changed = set(cached.status.conditions) ^ set(pod.status.conditions)
-        for name in sorted({each.type for each in changed}.difference(own)):
-            yield f"{seen.sentence()}, which changes the condition {name}"
+        for name in sorted({each.type for each in changed}.difference(owned_types)):
+            yield f"{event.sentence()}, which changes the condition {name}"

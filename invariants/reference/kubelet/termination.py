@@ -51,31 +51,32 @@ def kubelet_never_kills_before_grace_period_ends(
 
     Evicted, rejected and static pods are exempt.
     """
-    for seen in observed:
-        process = after.processes[ProcessName(KUBELET_PREFIX + seen.node)]
-        sandbox = before.machines[seen.node].pods.get(seen.uid)
+    for event in observed:
+        process = after.processes[ProcessName(KUBELET_PREFIX + event.node)]
+        sandbox = before.machines[event.node].pods.get(event.uid)
         if sandbox is None or sandbox.evicted or not process.up:
             continue
-        if is_static_pod(after.machines[seen.node], seen.pod):
+        if is_static_pod(after.machines[event.node], event.pod):
             continue
-        pod = cached_pod_of(after, seen.node, sandbox)
-        if pod is None or is_terminal(pod) or seen.why.startswith("rejected"):
+        pod = cached_pod_of(after, event.node, sandbox)
+        if pod is None or is_terminal(pod) or event.why.startswith("rejected"):
             continue  # admission.py checks whether the rejection is correct
+        # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.
         if sandbox.is_known and not any(run.state == "running" for run in sandbox.containers):
             continue
         # termination may have begun in this step
         if not is_deleting(pod) and sandbox.stops_since is None:
-            sandbox = after.machines[seen.node].pods.get(seen.uid, sandbox)
+            sandbox = after.machines[event.node].pods.get(event.uid, sandbox)
         deadline = kill_deadline(pod, sandbox)
         if deadline is None:
             yield (
-                f"{seen.sentence()}, although the pod is not being deleted and has no reason to "
+                f"{event.sentence()}, although the pod is not being deleted and has no reason to "
                 "terminate"
             )
             continue
         if sandbox.state != "stopped" and after.now(process) < deadline:
             yield (
-                f"{seen.sentence()}, {deadline - after.now(process)} s before the pod's grace "
+                f"{event.sentence()}, {deadline - after.now(process)} s before the pod's grace "
                 "period ends"
             )
 
@@ -92,21 +93,21 @@ def kubelet_stops_containers_by_grace_period_end(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: SyncStart,
+    sync_start: SyncStart,
 ) -> Iterator[str]:
     """No container runs after the pod's grace period, and the kubelet syncs the pod at that
     deadline.
     """
     for sync in (
-        *completed_pod_syncs(after, observed, look, deleted=True),
-        *completed_pod_syncs(after, observed, look),
+        *completed_pod_syncs(after, observed, sync_start, deleted=True),
+        *completed_pod_syncs(after, observed, sync_start),
     ):
         if sync.sandbox is None or sync.sandbox.state == "stopped" or sync.sandbox.evicted:
             continue
         deadline = kill_deadline(sync.pod, sync.sandbox)
         if deadline is None:
-            runs = any(run.state == "running" for run in sync.sandbox.containers)
-            if runs and must_stop_pod(sync.pod, sync.sandbox, sync.now):
+            is_running = any(run.state == "running" for run in sync.sandbox.containers)
+            if is_running and must_stop_pod(sync.pod, sync.sandbox, sync.now):
                 yield (
                     f"pod {sync.sandbox.key} should be terminating, but the kubelet does not stop "
                     "its containers"
@@ -146,9 +147,9 @@ def container_stop_order_is_prestop_sigterm_sigkill(
             old = old_machine.pods.get(uid)
             if old is None or old is sandbox or sandbox.evicted:
                 continue
-            ran = {run.name: run for run in old.containers if run.state == "running"}
+            old_runs = {run.name: run for run in old.containers if run.state == "running"}
             for run in sandbox.containers:
-                earlier = ran.get(run.name)
+                earlier = old_runs.get(run.name)
                 if earlier is None or earlier.restarts != run.restarts:
                     continue
                 if run.state == "running" and earlier.ends_at != run.ends_at:
@@ -165,44 +166,46 @@ def _check_container_stop(
     if pod is None or container is None or run.behaviour is None or run.ends_at is None:
         return
     name = f"container {run.name} of pod {sandbox.key}"
-    left = pod.spec.termination_grace_period_seconds
-    hook, since = hook_duration(container, "preStop", run), termination_start(pod, sandbox)
+    grace_left = pod.spec.termination_grace_period_seconds
+    hook_time, since = hook_duration(container, "preStop", run), termination_start(pod, sandbox)
     if since is not None and not run.stopped_for:
         if since == now and not is_deleting(pod) and simulate_probes(container, run).is_over(now):
             return  # in this same sync, a failed probe has stopped it first
-        left = since + grace_period(pod) - now
+        grace_left = since + grace_period(pod) - now
         # a sidecar's hook starts without waiting for its turn
         if container.restart_policy == "Always":
-            hook = max(0, since + hook - now)
+            hook_time = max(0, since + hook_time - now)
         sidecars = {
             each.name for each in pod.spec.init_containers if each.restart_policy == "Always"
         }
-        others = [r.name for r in sandbox.containers if r.state == "running"]
-        if run.name in sidecars and (set(others) - sidecars or others[-1] != run.name):
+        running = [r.name for r in sandbox.containers if r.state == "running"]
+        if run.name in sidecars and (set(running) - sidecars or running[-1] != run.name):
             yield (
                 f"sidecar {name} is stopped too early: sidecars stop last, in reverse order "
-                f"(still running: {', '.join(others)})"
+                f"(still running: {', '.join(running)})"
             )
     elif run.stopped_for:
         probe_grace = simulate_probes(container, run).grace
         ends_pod = pod.spec.restart_policy == "Never" and pod.spec.containers == (container,)
-        left = left if probe_grace is None or ends_pod else probe_grace
+        grace_left = grace_left if probe_grace is None or ends_pod else probe_grace
     else:
         yield (
             f"{name} is being stopped, although its pod is not terminating and no probe has failed"
         )
         return
-    left = max(0, left)
-    hook = min(hook, left)
-    takes, lasts = run.behaviour.stops_in, run.ends_at - now
-    if takes is not None and hook + takes <= left:
-        if lasts != hook + takes or run.ends_with:
+    grace_left = max(0, grace_left)
+    hook_time = min(hook_time, grace_left)
+    # The seconds that it needs after SIGTERM, and the seconds until the kubelet has it end.
+    exit_time, duration = run.behaviour.stops_in, run.ends_at - now
+    if exit_time is not None and hook_time + exit_time <= grace_left:
+        if duration != hook_time + exit_time or run.ends_with:
             yield (
-                f"{name} would exit cleanly after {hook + takes} s, within its grace period, but "
-                f"ends after {lasts} s with exit code {run.ends_with or 0}"
+                f"{name} would exit cleanly after "
+                f"{hook_time + exit_time} s, within its grace period, but "
+                f"ends after {duration} s with exit code {run.ends_with or 0}"
             )
-    elif not left <= lasts <= left + MIN_GRACE_AFTER_HOOK:
-        yield f"{name} has a grace period of {left} s, but is killed after {lasts} s"
+    elif not grace_left <= duration <= grace_left + MIN_GRACE_AFTER_HOOK:
+        yield f"{name} has a grace period of {grace_left} s, but is killed after {duration} s"
 
 
 @transition("kube", source="Container Lifecycle Hooks; Termination of Pods", when=machines)
@@ -224,13 +227,13 @@ def sigterm_waits_for_prestop_hook(
                 if old_machine.pods[uid].state == "running"
                 else None
             )
-            begins = None if pod is None else termination_start(pod, sandbox)
-            if pod is None or begins is None:
+            hook_start = None if pod is None else termination_start(pod, sandbox)
+            if pod is None or hook_start is None:
                 continue
             now = process_clock(after, KUBELET_PREFIX + node)
             grace = grace_period(pod)
-            if now < begins + min(grace, longest_pre_stop(pod, sandbox)):
+            if now < hook_start + min(grace, longest_pre_stop(pod, sandbox)):
                 yield (
                     f"pod {sandbox.key} received SIGTERM at t={now} s, before the end of its "
-                    f"preStop hook, which began at t={begins} s"
+                    f"preStop hook, which began at t={hook_start} s"
                 )

@@ -25,30 +25,30 @@ from wavetank.model.interface import Observation
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_foreground_waits_for_blocking_dependents(nothing: None, seen: Observation) -> Iterator[str]:
+def gc_foreground_waits_for_blocking_dependents(nothing: None, event: Observation) -> Iterator[str]:
     """Foreground deletion of an owner completes only after all blocking dependents are gone.
 
     Only dependents in the collector's cache count, because it may not have seen a new one.
     """
-    if not isinstance(seen, Asked) or seen.process not in GARBAGE_COLLECTORS:
+    if not isinstance(event, Asked) or event.process not in GARBAGE_COLLECTORS:
         return
-    request = seen.request
+    request = event.request
     if not isinstance(request, Update) or FOREGROUND_FINALIZER in request.obj.metadata.finalizers:
         return
     uid = request.obj.metadata.uid
-    shown = [each.obj for cache in seen.view.caches for each in cache.objects.values()]
-    cached = next((each for each in shown if each.metadata.uid == uid), None)
+    all_cached = [each.obj for cache in event.view.caches for each in cache.objects.values()]
+    cached = next((each for each in all_cached if each.metadata.uid == uid), None)
     if cached is None or FOREGROUND_FINALIZER not in cached.metadata.finalizers:
         return
     blocking = [
         f"{each.kind} {key_of(each)}"
-        for each in shown
+        for each in all_cached
         for owner in each.metadata.owner_references
         if owner.uid == uid and owner.block_owner_deletion
     ]
     if blocking:
         yield (
-            f"{seen.sentence()} to remove the foregroundDeletion finalizer, although blocking "
+            f"{event.sentence()} to remove the foregroundDeletion finalizer, although blocking "
             f"dependents still exist: {', '.join(blocking)}"
         )
 
@@ -61,22 +61,27 @@ def gc_foreground_waits_for_blocking_dependents(nothing: None, seen: Observation
     by=GARBAGE_COLLECTORS,
 )
 def gc_keeps_orphan_finalizer_until_dependents_updated(
-    refused: frozenset[str], seen: ReconcileBegan | Asked | Answered
+    failed: frozenset[str], event: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, frozenset[str]]:
     """If the collector fails to update a dependent, it does not remove the owner's finalizer."""
-    if isinstance(seen, ReconcileBegan):
-        return refused - {seen.process} if refused else refused
-    if not isinstance(seen.request, Update):
-        return refused
-    if isinstance(seen, Answered):
-        is_done = seen.response.ok or seen.response.code == 404
-        return refused if is_done else refused | {seen.process}
-    item: Any = seen.key
-    obj = seen.request.obj
-    is_own = (obj.kind, key_of(obj)) == (item.kind, item.key)
-    if seen.process in refused and is_own and "foregroundDeletion" not in obj.metadata.finalizers:
+    # The monitor's state is the collectors whose current sync has had an update fail.
+    if isinstance(event, ReconcileBegan):
+        return failed - {event.process} if failed else failed
+    if not isinstance(event.request, Update):
+        return failed
+    if isinstance(event, Answered):
+        is_done = event.response.ok or event.response.code == 404
+        return failed if is_done else failed | {event.process}
+    item: Any = event.key
+    obj = event.request.obj
+    is_synced_object = (obj.kind, key_of(obj)) == (item.kind, item.key)
+    if (
+        event.process in failed
+        and is_synced_object
+        and "foregroundDeletion" not in obj.metadata.finalizers
+    ):
         yield (
-            f"{seen.sentence()} to remove the orphan finalizer, although it failed to remove a "
+            f"{event.sentence()} to remove the orphan finalizer, although it failed to remove a "
             "dependent's ownerReference"
         )
-    return refused
+    return failed

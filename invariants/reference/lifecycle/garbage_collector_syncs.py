@@ -31,12 +31,12 @@ from wavetank.model.stored_names import stored_name
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_deletes_with_uid_precondition(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def gc_deletes_with_uid_precondition(nothing: None, event: Asked) -> Generator[str, None, None]:
     """The garbage collector always deletes with a UID precondition."""
-    request = seen.request
-    if isinstance(request, Delete) and seen.process in GARBAGE_COLLECTORS and request.uid is None:
+    request = event.request
+    if isinstance(request, Delete) and event.process in GARBAGE_COLLECTORS and request.uid is None:
         yield (
-            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
+            f"{event.sentence()} without a UID precondition, so it may delete a recreated object "
             "of the same name"
         )
 
@@ -53,35 +53,36 @@ DeletionAttempts = FrozenMap[str, tuple[str, ObjectMeta]]
     by=GARBAGE_COLLECTORS,
 )
 def gc_rereads_object_after_delete_conflict(
-    attempts: DeletionAttempts, seen: ReconcileBegan | Answered | ReconcileRan
+    attempts: DeletionAttempts, event: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, DeletionAttempts]:
     """After a deletion conflict, the collector reads the object again.
 
     It retries the deletion exactly if the UID and the owner references are unchanged.
     """
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
-        item: Any = seen.key
-        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
+    name = event.process
+    if isinstance(event, ReconcileBegan):
+        item: Any = event.key
+        obj = event.view.get(item.kind, item.key) if item.kind in event.view.kinds else None
         return attempts.discard(name) if obj is None else attempts.set(name, ("", obj.metadata))
     if name not in attempts:
         return attempts
-    due, cached = attempts[name]
-    sent = stored_name(type(seen.request)) if isinstance(seen, Answered) else "nothing"
-    if due and sent != due:
+    # The required request is "Get", "Delete" or "nothing". An empty string allows any.
+    expected, cached = attempts[name]
+    sent = stored_name(type(event.request)) if isinstance(event, Answered) else "nothing"
+    if expected and sent != expected:
         yield (
-            f"{seen.sentence()}; expected the garbage collector's next request for this object to "
-            f"be: {due}"
+            f"{event.sentence()}; expected the garbage collector's next request for this object to "
+            f"be: {expected}"
         )
-    if isinstance(seen, ReconcileRan):
+    if isinstance(event, ReconcileRan):
         return attempts.discard(name)
-    if due == "Get":
-        now = seen.response.obj.metadata if seen.response.ok else ObjectMeta()
-        is_same = (now.uid, now.owner_references) == (cached.uid, cached.owner_references)
-        due = "Delete" if is_same else "nothing"
+    if expected == "Get":
+        live = event.response.obj.metadata if event.response.ok else ObjectMeta()
+        is_same = (live.uid, live.owner_references) == (cached.uid, cached.owner_references)
+        expected = "Delete" if is_same else "nothing"
     elif sent == "Delete":
-        due = "Get" if seen.response.code == 409 and not due else "nothing"
-    return attempts.set(name, (due, cached))
+        expected = "Get" if event.response.code == 409 and not expected else "nothing"
+    return attempts.set(name, (expected, cached))
 
 
 OwnerLookups = FrozenMap[str, tuple[frozenset[str], bool]]
@@ -96,31 +97,31 @@ OwnerLookups = FrozenMap[str, tuple[frozenset[str], bool]]
     by=GARBAGE_COLLECTORS,
 )
 def gc_requeues_dependent_of_uncached_owner(
-    looks: OwnerLookups, seen: ReconcileBegan | Answered | ReconcileRan
+    lookups: OwnerLookups, event: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, OwnerLookups]:
     """The collector requeues a dependent whose owner it found only by a live read.
 
     No event may ever report the deletion of an owner that is not in its cache.
     """
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
-        item: Any = seen.key
-        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
+    name = event.process
+    if isinstance(event, ReconcileBegan):
+        item: Any = event.key
+        obj = event.view.get(item.kind, item.key) if item.kind in event.view.kinds else None
         owners = () if obj is None else obj.metadata.owner_references
-        return looks.set(name, (frozenset(each.uid for each in owners), False))
-    if name not in looks:
-        return looks
-    uids, is_shown = looks[name]
-    if isinstance(seen, Answered) and isinstance(seen.request, Get):
-        found = seen.response.obj
-        holds = seen.response.ok and found.metadata.uid in uids and not is_deleting(found)
-        return looks.set(name, (uids, is_shown or holds))
-    if isinstance(seen, ReconcileRan) and is_shown and seen.requeue_after is None:
+        return lookups.set(name, (frozenset(each.uid for each in owners), False))
+    if name not in lookups:
+        return lookups
+    uids, was_found = lookups[name]
+    if isinstance(event, Answered) and isinstance(event.request, Get):
+        found = event.response.obj
+        is_live_owner = event.response.ok and found.metadata.uid in uids and not is_deleting(found)
+        return lookups.set(name, (uids, was_found or is_live_owner))
+    if isinstance(event, ReconcileRan) and was_found and event.requeue_after is None:
         yield (
-            f"{seen.sentence()}, but does not requeue the object, although only a live read, and "
+            f"{event.sentence()}, but does not requeue the object, although only a live read, and "
             "not its cache, shows the owner"
         )
-    return looks.discard(name)
+    return lookups.discard(name)
 
 
 def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, owner: Any) -> bool:
@@ -129,8 +130,10 @@ def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, own
     """
     if name not in plane.informers.get(owner.kind, ()):
         return False
-    shown = plane.informers[owner.kind][name].objects.get(f"{obj.metadata.namespace}/{owner.name}")
-    return shown is not None and shown.obj.metadata.uid == owner.uid and not is_deleting(shown.obj)
+    cached = plane.informers[owner.kind][name].objects.get(f"{obj.metadata.namespace}/{owner.name}")
+    return (
+        cached is not None and cached.obj.metadata.uid == owner.uid and not is_deleting(cached.obj)
+    )
 
 
 @transition(
@@ -154,12 +157,14 @@ def gc_enqueues_dependents_of_deleted_owner(
         old_queue, new_queue = (
             set(map(str, each.processes[name].queue)) for each in (before, after)
         )
-        lost = {e.obj.metadata.uid for e in notification.events if e.type == "DELETED"}
-        for stream, informers in after.informers.items() if lost or new_queue != old_queue else ():
+        deleted_uids = {e.obj.metadata.uid for e in notification.events if e.type == "DELETED"}
+        for stream, informers in (
+            after.informers.items() if deleted_uids or new_queue != old_queue else ()
+        ):
             for key, each in informers[name].objects.items() if name in informers else ():
                 obj, item = each.obj, f"{stream} {key}"
                 owners = obj.metadata.owner_references
-                if item not in new_queue and any(owner.uid in lost for owner in owners):
+                if item not in new_queue and any(owner.uid in deleted_uids for owner in owners):
                     yield f"{notification.sentence()}, but does not enqueue the dependent {item}"
                 if (
                     item in new_queue - old_queue

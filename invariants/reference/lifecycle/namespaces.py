@@ -26,21 +26,22 @@ MAX_POLL_DELAY = 60
 """A namespace is not checked while the controller waits longer than this for a grace period."""
 
 
-def _find_unfinished_cleanup(namespace: Namespace, inside: list[Any]) -> Iterator[str]:
-    pods = [obj for obj in inside if obj.kind == "Pod"]
-    built_in = [obj for obj in inside if obj.kind in KINDS]
-    if not inside:
+def _find_unfinished_cleanup(namespace: Namespace, contents: list[Any]) -> Iterator[str]:
+    """Yield each piece of work that the controller still owes a terminating namespace."""
+    pods = [obj for obj in contents if obj.kind == "Pod"]
+    built_in = [obj for obj in contents if obj.kind in KINDS]
+    if not contents:
         yield "it is empty, but still has the kubernetes finalizer"
     for obj in (each for each in pods or built_in if not is_deleting(each)):
         yield f"{obj.kind} {key_of(obj)} has not been deleted"
     if pods and not namespace.status.conditions:
         yield "it reports no conditions while it waits for its pods"
-    true = {each.type for each in namespace.status.conditions if each.status == "True"}
+    true_types = {each.type for each in namespace.status.conditions if each.status == "True"}
     expected = {"NamespaceContentRemaining"}
     if any(obj.metadata.finalizers for obj in built_in):
         expected.add("NamespaceFinalizersRemaining")
-    if built_in and not pods and not expected <= true:
-        yield f"condition {min(expected - true)} is not True"
+    if built_in and not pods and not expected <= true_types:
+        yield f"condition {min(expected - true_types)} is not True"
 
 
 @eventually(
@@ -60,8 +61,8 @@ def namespace_is_emptied_despite_blocking_finalizer(plane: ControlPlane) -> Iter
     for namespace in plane.objects(Namespace.kind):
         name = namespace.metadata.name
         if is_deleting(namespace) and NAMESPACE_FINALIZER in namespace.spec.finalizers:
-            inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
-            for why in () if name in postponed else _find_unfinished_cleanup(namespace, inside):
+            contents = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
+            for why in () if name in postponed else _find_unfinished_cleanup(namespace, contents):
                 yield f"namespace {name} is terminating: {why}"
 
 
@@ -77,36 +78,38 @@ FINALIZER_ESTIMATE_SECONDS = 15
     by=(NAMESPACE_CONTROLLER,),
 )
 def namespace_requeued_after_half_grace_period(
-    left: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+    grace_by_kind: FrozenMap[str, int], event: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """The namespace controller requeues a namespace after half the longest remaining grace period.
 
     The delay is one second more than that half. Within a sync, it lists only namespaced kinds, and
     each only until it is empty.
     """
-    if seen.process != NAMESPACE_CONTROLLER:
-        return left
-    if isinstance(seen, Answered):
-        if not isinstance(seen.request, List) or not seen.response.ok:
-            return left
-        kind = seen.request.kind
-        if left.get(kind) == 0 or not kind_by_name(kind).namespaced:
+    # The monitor's state is the longest grace period of each kind that this sync has listed. It is
+    # 0 for a kind without objects.
+    if event.process != NAMESPACE_CONTROLLER:
+        return grace_by_kind
+    if isinstance(event, Answered):
+        if not isinstance(event.request, List) or not event.response.ok:
+            return grace_by_kind
+        kind = event.request.kind
+        if grace_by_kind.get(kind) == 0 or not kind_by_name(kind).namespaced:
             yield (
-                f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
+                f"{event.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
                 "was already found empty"
             )
-        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
-        return left.set(
+        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in event.response.obj)
+        return grace_by_kind.set(
             kind, max((each or FINALIZER_ESTIMATE_SECONDS for each in graces), default=0)
         )
-    longest = max(left.values(), default=0)
+    longest = max(grace_by_kind.values(), default=0)
     if (
-        isinstance(seen, ReconcileRan)
+        isinstance(event, ReconcileRan)
         and longest
-        and seen.requeue_after not in (0, longest // 2 + 1)
+        and event.requeue_after not in (0, longest // 2 + 1)
     ):
         yield (
-            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; expected "
+            f"{event.sentence()}, and requeues after {event.requeue_after} s; expected "
             f"{longest // 2 + 1} s for a remaining grace period of {longest} s"
         )
     return FrozenMap()

@@ -27,11 +27,11 @@ LEASE_RENEWAL_SECONDS = 10
 """Seconds between two renewals of a node's Lease."""
 
 
-def _is_taint_eviction(seen: ApiEvent) -> bool:
+def _is_taint_eviction(event: ApiEvent) -> bool:
     return (
-        isinstance(seen.request, Delete)
-        and seen.by.startswith(NODE_LIFECYCLE_CONTROLLER)
-        and not is_deleting(seen.before)
+        isinstance(event.request, Delete)
+        and event.by.startswith(NODE_LIFECYCLE_CONTROLLER)
+        and not is_deleting(event.before)
     )
 
 
@@ -41,20 +41,21 @@ def _has_no_execute_taint(node: Node | None) -> bool:
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def evicted_from_a_stale_cache(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A taint eviction relies on a cached taint that is gone, or on an earlier pod of that name."""
-    if not _is_taint_eviction(seen):
+    if not _is_taint_eviction(event):
         return False
-    view, name = cache_view_of_writer(before, seen), seen.before.spec.node_name
+    view, name = cache_view_of_writer(before, event), event.before.spec.node_name
     if view is None:
-        return (seen.uid,)
-    cached = view.get(Pod, seen.key)
-    is_replaced = cached is not None and cached.metadata.uid != seen.uid
+        return (event.uid,)
+    cached = view.get(Pod, event.key)
+    is_replaced = cached is not None and cached.metadata.uid != event.uid
     is_untainted = _has_no_execute_taint(view.get(Node, name)) and not _has_no_execute_taint(
         before.object(Node.kind, name)
     )
-    return (is_replaced or is_untainted) and (seen.uid,)
+    # Either False, or the UID of the pod to exempt from the invariant.
+    return (is_replaced or is_untainted) and (event.uid,)
 
 
 @transition(
@@ -62,6 +63,7 @@ def evicted_from_a_stale_cache(
     source="kubernetes/kubernetes issues 119862 and 139992",
     sees=(ApiEvent,),
     of=(Pod.kind,),
+    # Anomaly H8: the controller sees a new pod before the removal of its node's taint.
     anomaly="H8",
     unless=evicted_from_a_stale_cache,
 )
@@ -69,37 +71,37 @@ def taint_eviction_requires_current_noexecute_taint(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A pod is evicted for a taint only if its node has a NoExecute taint at that time."""
-    for seen in filter(_is_taint_eviction, observed):
-        node = before.object(Node.kind, seen.before.spec.node_name)
+    for event in filter(_is_taint_eviction, observed):
+        node = before.object(Node.kind, event.before.spec.node_name)
         if node is not None and not _has_no_execute_taint(node):
             yield with_subject(
-                seen.uid,
-                f"{seen.sentence()}: this is a taint eviction, but node {node.metadata.name} has "
+                event.uid,
+                f"{event.sentence()}: this is a taint eviction, but node {node.metadata.name} has "
                 "no NoExecute taint",
             )
 
 
-def _marks_node_unknown(seen: ApiEvent) -> bool:
+def _marks_node_unknown(event: ApiEvent) -> bool:
     return (
-        seen.by.startswith(NODE_LIFECYCLE_CONTROLLER)
-        and seen.obj.status.ready == "Unknown"
-        and seen.before.status.ready != "Unknown"
+        event.by.startswith(NODE_LIFECYCLE_CONTROLLER)
+        and event.obj.status.ready == "Unknown"
+        and event.before.status.ready != "Unknown"
     )
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
 def heartbeat_was_missed(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A node is marked Unknown from a cache without its latest Lease, or while clocks disagree."""
-    if not _marks_node_unknown(seen):
+    if not _marks_node_unknown(event):
         return False
-    view, key = cache_view_of_writer(before, seen), f"{NODE_LEASE_NAMESPACE}/{seen.key}"
+    view, key = cache_view_of_writer(before, event), f"{NODE_LEASE_NAMESPACE}/{event.key}"
     if view is None or view.get(Lease, key) != after.object(Lease.kind, key):
-        return (seen.key,)
-    heard = before.processes[ProcessName(seen.by)].memory.heard.get(seen.key)
-    is_postdated = heard is not None and heard.renew_time > heard.at
-    return (is_postdated or was_fault_injected(after, "skew clock")) and (seen.key,)
+        return (event.key,)
+    heartbeat = before.processes[ProcessName(event.by)].memory.heard.get(event.key)
+    is_in_future = heartbeat is not None and heartbeat.renew_time > heartbeat.at
+    return (is_in_future or was_fault_injected(after, "skew clock")) and (event.key,)
 
 
 @transition(
@@ -107,6 +109,7 @@ def heartbeat_was_missed(
     source="KEP-5647, circuit breaking",
     sees=(ApiEvent,),
     of=(Node.kind,),
+    # Anomaly H11: the controller's stale cache does not show the renewed Lease.
     anomaly="H11",
     unless=heartbeat_was_missed,
 )
@@ -114,12 +117,12 @@ def node_with_fresh_lease_is_not_marked_unknown(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A node is not marked Unknown within one renewal interval of renewing its Lease."""
-    for seen in filter(_marks_node_unknown, observed):
-        lease = after.object(Lease.kind, f"{NODE_LEASE_NAMESPACE}/{seen.key}")
+    for event in filter(_marks_node_unknown, observed):
+        lease = after.object(Lease.kind, f"{NODE_LEASE_NAMESPACE}/{event.key}")
         grace = after.config.flags.get("node-monitor-grace-period", LEASE_RENEWAL_SECONDS)
-        age = -1 if lease is None else seen.at - lease.spec.renew_time
+        age = -1 if lease is None else event.at - lease.spec.renew_time
         if 0 <= age <= min(grace, LEASE_RENEWAL_SECONDS):
             when = f"only {age} s after" if age else "in the same second in which"
             yield with_subject(
-                seen.key, f"node {seen.key} was marked Ready=Unknown {when} it renewed its Lease"
+                event.key, f"node {event.key} was marked Ready=Unknown {when} it renewed its Lease"
             )

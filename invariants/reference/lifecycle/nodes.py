@@ -43,7 +43,10 @@ DEFAULT_TOLERATION_SECONDS = 300
 """Seconds for which a pod without a matching toleration tolerates these taints."""
 
 EVICTION_INTERVAL = 10
+"""Seconds between tainting two nodes of a zone (``--node-eviction-rate`` of 0.1)."""
+
 LARGE_CLUSTER_SIZE = 50
+"""The default of ``--large-cluster-size-threshold``, in nodes."""
 
 
 @frozen
@@ -63,17 +66,17 @@ class NodeHealth:
 
     - ``news``: by node, its Lease's renewTime and when that was first seen.
     - ``emptied``: by zone, when a node last got a NoExecute taint.
-    - ``leaving``: the pending evictions, by pod key.
+    - ``pending_evictions``: the pending evictions, by pod key.
     - ``silent``: the nodes whose grace period had expired when the sync began.
-    - ``is_cut_off``: whether every node is silent or not ready.
+    - ``is_fully_disrupted``: whether every node is silent or not ready.
     - ``due``: the writes that this sync must still make, with their reasons.
     """
 
     news: FrozenMap[str, tuple[int, int]] = FrozenMap()
     emptied: FrozenMap[str, int] = FrozenMap()
-    leaving: FrozenMap[str, PendingEviction] = FrozenMap()
+    pending_evictions: FrozenMap[str, PendingEviction] = FrozenMap()
     silent: frozenset[str] = frozenset()
-    is_cut_off: bool = False
+    is_fully_disrupted: bool = False
     due: FrozenMap[str, str] = FrozenMap()
 
 
@@ -102,16 +105,16 @@ def _has_eviction_taint(node: Node) -> bool:
 
 def _toleration_seconds(pod: Pod, taints: Iterable[Taint]) -> int | None:
     """Return the seconds for which the pod tolerates all these taints, or None for forever."""
-    found = []
+    limits = []
     for taint in taints:
         first = next((each for each in pod.spec.tolerations if tolerates_taint(each, taint)), None)
         if first is None:
-            found.append(
+            limits.append(
                 DEFAULT_TOLERATION_SECONDS if taint.key in CONDITION_TAINTS.values() else 0
             )
         elif first.toleration_seconds is not None:
-            found.append(max(0, first.toleration_seconds))
-    return min(found, default=None)
+            limits.append(max(0, first.toleration_seconds))
+    return min(limits, default=None)
 
 
 def _health_from_memory(memory: Any) -> NodeHealth:
@@ -122,7 +125,7 @@ def _health_from_memory(memory: Any) -> NodeHealth:
         FrozenMap(
             {key: PendingEviction(e.uid, e.since, e.after) for key, e in memory.evictions.items()}
         ),
-        is_cut_off=memory.cut_off,
+        is_fully_disrupted=memory.cut_off,
     )
 
 
@@ -135,39 +138,49 @@ def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
         name = node.metadata.name
         renewed, before = leases.get(name, -1), health.news.get(name)
         heartbeats[name] = (renewed, now) if before is None or renewed > before[0] else before
-    leaving = {}
+    evictions = {}
     for node in nodes:
         for pod in view.on_node(Pod, node.metadata.name) if _no_execute_taints(node) else ():
             seconds = (
                 None if is_deleting(pod) else _toleration_seconds(pod, _no_execute_taints(node))
             )
-            known = health.leaving.get(key_of(pod))
+            pending = health.pending_evictions.get(key_of(pod))
             if seconds is not None:
-                is_pending = known is not None and known.uid == pod.metadata.uid and seconds
+                is_pending = pending is not None and pending.uid == pod.metadata.uid and seconds
                 fresh = PendingEviction(pod.metadata.uid, now, seconds)
-                leaving[key_of(pod)] = known if known is not None and is_pending else fresh
+                evictions[key_of(pod)] = pending if pending is not None and is_pending else fresh
     grace = view.flags.get("node-monitor-grace-period", 50)
-    silent = frozenset(name for name, (_, at) in heartbeats.items() if now - at > grace)
-    lost = {
+    silent = frozenset(
+        name for name, (_, observed_at) in heartbeats.items() if now - observed_at > grace
+    )
+    unhealthy = {
         n.metadata.name for n in nodes if n.metadata.name in silent or _ready_status(n) != "True"
     }
-    cut_off = bool(nodes) and len(lost) == len(nodes)
-    if health.is_cut_off and not cut_off:  # nodes that are still silent get a new grace period
+    all_unhealthy = bool(nodes) and len(unhealthy) == len(nodes)
+    if (
+        health.is_fully_disrupted and not all_unhealthy
+    ):  # nodes that are still silent get a new grace period
         heartbeats = {name: (renewed, now) for name, (renewed, _) in heartbeats.items()}
-    emptied = health.emptied
-    for zone in dict.fromkeys(map(_zone_of, nodes)) if lost else ():
+    last_tainted = health.emptied
+    for zone in dict.fromkeys(map(_zone_of, nodes)) if unhealthy else ():
         if (
-            cut_off
-            or _eviction_interval(view, [each for each in nodes if _zone_of(each) == zone], lost)
+            all_unhealthy
+            or _eviction_interval(
+                view, [each for each in nodes if _zone_of(each) == zone], unhealthy
+            )
             is None
         ):
-            emptied = emptied.set(zone, now)  # the interval starts when evictions may resume
-    health = NodeHealth(FrozenMap(heartbeats), emptied, FrozenMap(leaving), silent, cut_off)
-    return evolve(health, due=FrozenMap(_required_writes(health, view, nodes, lost)))
+            last_tainted = last_tainted.set(
+                zone, now
+            )  # the interval starts when evictions may resume
+    health = NodeHealth(
+        FrozenMap(heartbeats), last_tainted, FrozenMap(evictions), silent, all_unhealthy
+    )
+    return evolve(health, due=FrozenMap(_required_writes(health, view, nodes, unhealthy)))
 
 
 def _required_writes(
-    health: NodeHealth, view: View, nodes: Iterable[Node], lost: set[str]
+    health: NodeHealth, view: View, nodes: Iterable[Node], unhealthy: set[str]
 ) -> Iterator[tuple[str, str]]:
     """Yield (write, reason) for each write that this sync must make."""
     zones: dict[str, list[Node]] = {}
@@ -190,7 +203,7 @@ def _required_writes(
                     f"status update of Pod {key_of(pod)}",
                     f"the pod is marked ready, but its node {name} is unreachable",
                 )
-    for key, each in health.leaving.items():
+    for key, each in health.pending_evictions.items():
         if view.now - each.since >= each.seconds:
             if not is_disruption_target(view.get(Pod.kind, key)):
                 yield f"DisruptionTarget condition of Pod {key}", "the pod is being evicted"
@@ -205,12 +218,12 @@ def _required_writes(
             if _ready_status(each) in CONDITION_TAINTS and not _has_eviction_taint(each)
         ]
         last = health.emptied.get(zone)
-        pause = (
-            _eviction_interval(view, zone_nodes, lost)
-            if waiting and not health.is_cut_off
+        interval = (
+            _eviction_interval(view, zone_nodes, unhealthy)
+            if waiting and not health.is_fully_disrupted
             else None
         )
-        if pause is not None and (last is None or view.now - last >= pause):
+        if interval is not None and (last is None or view.now - last >= interval):
             yield (
                 f"NoExecute taint in zone {zone}",
                 "a node in the zone is not ready, and its pods are not being evicted",
@@ -220,53 +233,54 @@ def _required_writes(
 def _expected_taints(health: NodeHealth, node: Node, is_evicting: bool) -> set[tuple[str, str]]:
     """Return the keys and effects of the taints that the node's conditions call for."""
     key = CONDITION_TAINTS.get(_ready_status(node))
-    evicts = key is not None and is_evicting and not health.is_cut_off
+    evicts = key is not None and is_evicting and not health.is_fully_disrupted
     return no_schedule_taints_for(node) | ({(str(key), "NoExecute")} if evicts else set())
 
 
-def _eviction_interval(view: View, nodes: list[Node], lost: set[str]) -> int | None:
+def _eviction_interval(view: View, nodes: list[Node], unhealthy: set[str]) -> int | None:
     """Return the seconds between tainting two nodes of this zone, or None if evictions stop."""
-    if not _is_partially_disrupted(nodes, lost):
+    if not _is_partially_disrupted(nodes, unhealthy):
         return EVICTION_INTERVAL
     is_large = len(nodes) > view.flags.get("large-cluster-size-threshold", LARGE_CLUSTER_SIZE)
+    # ``--secondary-node-eviction-rate`` is a tenth of the normal rate.
     return 10 * EVICTION_INTERVAL if is_large else None
 
 
-def _is_partially_disrupted(nodes: list[Node], lost: set[str]) -> bool:
+def _is_partially_disrupted(nodes: list[Node], unhealthy: set[str]) -> bool:
     """Return whether over two nodes and at least 55 % of the zone are lost, but not all of it."""
-    count = sum(each.metadata.name in lost for each in nodes)
+    count = sum(each.metadata.name in unhealthy for each in nodes)
     return 2 < count < len(nodes) and count >= 0.55 * len(nodes)
 
 
-def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, NodeHealth]:
+def _check_request(health: NodeHealth, event: Asked) -> Generator[str, None, NodeHealth]:
     """Check a request against the observations, and remove it from the writes that are due."""
-    request, view, now = seen.request, seen.view, seen.view.now
+    request, view, now = event.request, event.view, event.view.now
     if isinstance(request, Delete):
-        eviction = health.leaving.get(request.key)
+        eviction = health.pending_evictions.get(request.key)
         if eviction is None:
             yield (
-                f"{seen.sentence()}, although the pod's node has no NoExecute taint that requires "
+                f"{event.sentence()}, although the pod's node has no NoExecute taint that requires "
                 "its eviction"
             )
         elif now - eviction.since < eviction.seconds:
             yield (
-                f"{seen.sentence()} only {now - eviction.since} s after its node was tainted, but "
+                f"{event.sentence()} only {now - eviction.since} s after its node was tainted, but "
                 f"the pod has tolerationSeconds={eviction.seconds}"
             )
         return _mark_write_done(health, f"deletion of Pod {request.key}")
     if isinstance(request, UpdateStatus):
         obj = request.obj
         if isinstance(obj, Pod):
-            return (yield from _check_pod_update(health, seen, obj))
+            return (yield from _check_pod_update(health, event, obj))
         if isinstance(obj, Node) and any(
             each.status != "Unknown"
             for each in obj.status.conditions
             if each.type == "Ready" or each.type.endswith("Pressure")
         ):
-            yield f"{seen.sentence()}, but does not set all of the kubelet's conditions to Unknown"
+            yield f"{event.sentence()}, but does not set all of the kubelet's conditions to Unknown"
         if isinstance(obj, Node) and obj.metadata.name not in health.silent:
             yield (
-                f"{seen.sentence()}, although node {obj.metadata.name} sent a heartbeat within "
+                f"{event.sentence()}, although node {obj.metadata.name} sent a heartbeat within "
                 "its grace period"
             )
         return _mark_write_done(health, f"status update of {obj.kind} {key_of(obj)}")
@@ -278,28 +292,28 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
         is_evicting = _has_eviction_taint(cached) or _has_eviction_taint(request.obj)
         actual = sorted(condition_taints(request.obj))
         if actual != (expected := sorted(_expected_taints(health, cached, is_evicting))):
-            yield f"{seen.sentence()} with the taints {actual}; its conditions call for {expected}"
+            yield f"{event.sentence()} with the taints {actual}; its conditions call for {expected}"
     if cached is None or _has_eviction_taint(cached) or not _has_eviction_taint(request.obj):
         return health
     zone = _zone_of(cached)
     last = health.emptied.get(zone)
-    if health.is_cut_off:
+    if health.is_fully_disrupted:
         yield (
-            f"{seen.sentence()} to add a NoExecute taint, although every node is unreachable or "
+            f"{event.sentence()} to add a NoExecute taint, although every node is unreachable or "
             "not ready, so evictions must stop"
         )
-    zone_nodes = [eviction for eviction in view.list(Node) if _zone_of(eviction) == zone]
-    lost = {n.metadata.name for n in zone_nodes if _ready_status(n) != "True"} | health.silent
-    pause = _eviction_interval(view, zone_nodes, lost)
-    if pause is None:
+    zone_nodes = [each for each in view.list(Node) if _zone_of(each) == zone]
+    unhealthy = {n.metadata.name for n in zone_nodes if _ready_status(n) != "True"} | health.silent
+    interval = _eviction_interval(view, zone_nodes, unhealthy)
+    if interval is None:
         yield (
-            f"{seen.sentence()} to add a NoExecute taint, although most nodes of this small zone "
+            f"{event.sentence()} to add a NoExecute taint, although most nodes of this small zone "
             "are not ready, so evictions must stop"
         )
-    elif last is not None and now - last < pause:
+    elif last is not None and now - last < interval:
         yield (
-            f"{seen.sentence()} to add a NoExecute taint only {now - last} s after tainting "
-            f"another node of the zone; the eviction rate limit requires {pause} s"
+            f"{event.sentence()} to add a NoExecute taint only {now - last} s after tainting "
+            f"another node of the zone; the eviction rate limit requires {interval} s"
         )
     return _mark_write_done(
         evolve(health, emptied=health.emptied.set(zone, now)), f"NoExecute taint in zone {zone}"
@@ -307,20 +321,20 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
 
 
 def _check_pod_update(
-    health: NodeHealth, seen: Asked, pod: Pod
+    health: NodeHealth, event: Asked, pod: Pod
 ) -> Generator[str, None, NodeHealth]:
     """Check that a pod is marked not ready, or as a disruption target, only for a reason."""
-    key, now = key_of(pod), seen.view.now
-    cached, node = seen.view.get(Pod.kind, key), seen.view.get(Node, pod.spec.node_name)
+    key, now = key_of(pod), event.view.now
+    cached, node = event.view.get(Pod.kind, key), event.view.get(Node, pod.spec.node_name)
     if is_disruption_target(pod) and not is_disruption_target(cached):
-        eviction = health.leaving.get(key)
+        eviction = health.pending_evictions.get(key)
         if eviction is None or now - eviction.since < eviction.seconds:
-            yield f"{seen.sentence()} to add DisruptionTarget, although its eviction is not due"
+            yield f"{event.sentence()} to add DisruptionTarget, although its eviction is not due"
         health = _mark_write_done(health, f"DisruptionTarget condition of Pod {key}")
     if is_ready(pod) or not is_ready(cached):
         return health
     if pod.spec.node_name not in health.silent and node and _ready_status(node) == "True":
-        yield f"{seen.sentence()} to mark the pod not ready, although its node is healthy"
+        yield f"{event.sentence()} to mark the pod not ready, although its node is healthy"
     return _mark_write_done(health, f"status update of Pod {key}")
 
 
@@ -336,7 +350,7 @@ def _mark_write_done(health: NodeHealth, write: str) -> NodeHealth:
     by=(NODE_LIFECYCLE_CONTROLLER,),
 )
 def unreachable_node_is_tainted_and_evicted_on_time(
-    books: HealthByProcess, seen: ReconcileBegan | Asked | ReconcileRan
+    by_process: HealthByProcess, event: ReconcileBegan | Asked | ReconcileRan
 ) -> Generator[str, None, HealthByProcess]:
     """A silent node is tainted after its grace period, and its pods are evicted after their
     toleration.
@@ -344,47 +358,49 @@ def unreachable_node_is_tainted_and_evicted_on_time(
     Neither happens earlier. Evictions are rate-limited per zone, and stop while every node is
     unhealthy. A node that reports Ready again loses its taints.
     """
-    name = seen.process
+    name = event.process
     if not name.startswith(NODE_LIFECYCLE_CONTROLLER):
-        return books
-    if isinstance(seen, ReconcileBegan):
+        return by_process
+    if isinstance(event, ReconcileBegan):
         # a controller that knows no node has restarted, or all nodes were deleted
-        known = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
-        return books.set(name, _start_sync(known, seen.view))
-    health = books.get(name)
+        previous = (event.memory.heard and by_process.get(name)) or _health_from_memory(
+            event.memory
+        )
+        return by_process.set(name, _start_sync(previous, event.view))
+    health = by_process.get(name)
     if health is None:
-        return books
-    if isinstance(seen, Asked):
-        return books.set(name, (yield from _check_request(health, seen)))
-    if seen.requeue_after is None:
-        yield f"{seen.sentence()}, but does not schedule the next check of the nodes' heartbeats"
-    for what, why in health.due.items():
-        yield f"{name} finished its sync without the required {what}: {why}"
-    return books.set(name, evolve(health, due=FrozenMap())) if health.due else books
+        return by_process
+    if isinstance(event, Asked):
+        return by_process.set(name, (yield from _check_request(health, event)))
+    if event.requeue_after is None:
+        yield f"{event.sentence()}, but does not schedule the next check of the nodes' heartbeats"
+    for write, why in health.due.items():
+        yield f"{name} finished its sync without the required {write}: {why}"
+    return by_process.set(name, evolve(health, due=FrozenMap())) if health.due else by_process
 
 
 NODE_WRITES = Only(verbs=("updated",), writers=(NODE_LIFECYCLE_CONTROLLER,))
 
 
-def _adds_first_eviction_taint(seen: ApiEvent) -> bool:
+def _adds_first_eviction_taint(event: ApiEvent) -> bool:
     """Return whether the write gives a node its first not-ready or unreachable NoExecute taint."""
     had, has = (
         any(t.effect == "NoExecute" and t.key.startswith("node.kubernetes.io/") for t in taints)
-        for taints in (seen.before.spec.taints, seen.obj.spec.taints)
+        for taints in (event.before.spec.taints, event.obj.spec.taints)
     )
     return has and not had
 
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=(Node.kind,), only=NODE_WRITES)
 def some_node_seemed_ready(
-    found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    previous: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether the controller's cache had another Ready node when it last began to evict."""
-    if not _adds_first_eviction_taint(seen):
-        return found
-    view = cache_view_of_writer(before, seen)
+    if not _adds_first_eviction_taint(event):
+        return previous
+    view = cache_view_of_writer(before, event)
     return view is None or any(
-        n.status.ready == "True" and key_of(n) != seen.key for n in view.list(Node)
+        n.status.ready == "True" and key_of(n) != event.key for n in view.list(Node)
     )
 
 
@@ -394,6 +410,7 @@ def some_node_seemed_ready(
     sees=(ApiEvent,),
     of=(Node.kind,),
     only=NODE_WRITES,
+    # Anomaly H6: the pods of a partitioned zone are still evicted at the normal rate.
     anomaly="H6",
     unless=some_node_seemed_ready,
 )
@@ -405,15 +422,15 @@ def unreachable_zone_gets_no_noexecute_taints(
 
     Kubernetes stops evictions only if every zone is unreachable.
     """
-    for seen in observed:
-        if seen.kind == Node.kind and _adds_first_eviction_taint(seen):
-            zone = seen.obj.metadata.labels.get(ZONE_LABEL)
+    for event in observed:
+        if event.kind == Node.kind and _adds_first_eviction_taint(event):
+            zone = event.obj.metadata.labels.get(ZONE_LABEL)
             nodes = (
                 n for n in after.objects(Node.kind) if n.metadata.labels.get(ZONE_LABEL) == zone
             )
             if all(node.status.ready == "Unknown" for node in nodes):
                 yield (
-                    f"node {seen.key} got a NoExecute taint that evicts its pods, although every "
+                    f"node {event.key} got a NoExecute taint that evicts its pods, although every "
                     f"node in zone {zone} is unreachable, as in a network partition"
                 )
 

@@ -22,7 +22,7 @@ from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.outcome import Requested, Resolved
 
-DNS_PROCESS, INGRESSES = ProcessName("cluster-dns"), ProcessName("ingress-controller")
+DNS_PROCESS, INGRESS_PROCESS = ProcessName("cluster-dns"), ProcessName("ingress-controller")
 
 
 def _informer_objects(plane: ControlPlane, process: ProcessName, kind: str) -> list[Any]:
@@ -42,17 +42,17 @@ def dns_resolves_service_to_cluster_ip_or_pods(
 
     The name of a single pod in a headless Service resolves to that pod's address.
     """
-    for seen in observed:
-        *host, name, namespace = seen.name.split(".")
+    for event in observed:
+        *host, name, namespace = event.name.split(".")
         services = [
             each
             for each in _informer_objects(before, DNS_PROCESS, "Service")
             if (each.metadata.name, each.metadata.namespace) == (name, namespace)
         ]
-        wanted = _expected_addresses(before, services[0], host) if services else set()
-        if set(seen.addresses) != wanted:
+        expected = _expected_addresses(before, services[0], host) if services else set()
+        if set(event.addresses) != expected:
             yield (
-                f"{seen.sentence()}; expected {', '.join(sorted(wanted)) or 'no addresses'} "
+                f"{event.sentence()}; expected {', '.join(sorted(expected)) or 'no addresses'} "
                 "according to the DNS server's cache"
             )
 
@@ -82,18 +82,18 @@ def ingress_routes_by_most_specific_rule(
     """Ingress routing prefers the most specific host, then an exact path, then the longest
     prefix.
     """
-    for seen in observed:
-        if ":" in seen.to or not is_process_up(before, INGRESSES):
+    for event in observed:
+        if ":" in event.to or not is_process_up(before, INGRESS_PROCESS):
             continue
-        host, _, path = seen.to.partition("/")
-        wanted = _expected_backends(
-            _informer_objects(before, INGRESSES, Ingress.kind), host, f"/{path}"
+        host, _, path = event.to.partition("/")
+        expected = _expected_backends(
+            _informer_objects(before, INGRESS_PROCESS, Ingress.kind), host, f"/{path}"
         )
-        if seen.service not in wanted:
-            actual = f"Service {seen.service}" if seen.service else "no Service"
+        if event.service not in expected:
+            actual = f"Service {event.service}" if event.service else "no Service"
             yield (
-                f"{seen.sentence()}; the request was routed to {actual}, but the Ingress rules "
-                f"select {' or '.join(sorted(wanted)) or 'no Service'}"
+                f"{event.sentence()}; the request was routed to {actual}, but the Ingress rules "
+                f"select {' or '.join(sorted(expected)) or 'no Service'}"
             )
 
 
@@ -101,13 +101,13 @@ def ingress_routes_by_most_specific_rule(
 class _IngressRule:
     """One Ingress path, evaluated for a request.
 
-    - ``vagueness``: 0 for an exact host, 1 for a wildcard, 2 for no host.
+    - ``host_rank``: 0 for an exact host, 1 for a wildcard, 2 for no host.
     - ``fits``: whether the path matches.
     - ``rank``: the path's precedence, lowest first.
     - ``service``: the key of the backend Service.
     """
 
-    vagueness: int
+    host_rank: int
     fits: bool
     rank: tuple[bool, int]
     service: str
@@ -116,11 +116,11 @@ class _IngressRule:
 def _expected_backends(ingresses: list[Ingress], host: str, path: str) -> set[str]:
     """Return the Services that a URL may be routed to: several if rules tie, "" for none."""
     rules = [rule for each in ingresses for rule in _rules_for_host(each, host, path)]
-    min_vagueness = min((rule.vagueness for rule in rules), default=0)
-    fitting = [rule for rule in rules if rule.fits and rule.vagueness == min_vagueness]
-    best = min((rule.rank for rule in fitting), default=None)
+    best_host_rank = min((rule.host_rank for rule in rules), default=0)
+    matching = [rule for rule in rules if rule.fits and rule.host_rank == best_host_rank]
+    best = min((rule.rank for rule in matching), default=None)
     if best is not None:
-        return {rule.service for rule in fitting if rule.rank == best}
+        return {rule.service for rule in matching if rule.rank == best}
     defaults = [(each, each.spec.rest.get("defaultBackend")) for each in ingresses]
     return {_backend_service_key(each, backend) for each, backend in defaults if backend} or {""}
 
@@ -133,14 +133,16 @@ def _rules_for_host(ingress: Ingress, host: str, path: str) -> Iterator[_Ingress
         name = rule.get("host") or ""
         if name not in ("", host, f"*.{host.partition('.')[2]}"):
             continue
-        vagueness = 0 if name == host else 1 if name else 2
+        host_rank = 0 if name == host else 1 if name else 2
         for http_path in (rule.get("http") or {}).get("paths") or ():
-            wanted, is_exact = http_path.get("path") or "/", http_path.get("pathType") == "Exact"
-            elements = [each for each in wanted.split("/") if each]
-            fits = wanted == path if is_exact else segments[: len(elements)] == elements
-            rank = (not is_exact, -len(wanted))
+            rule_path, is_exact = http_path.get("path") or "/", http_path.get("pathType") == "Exact"
+            rule_segments = [each for each in rule_path.split("/") if each]
+            matches = (
+                rule_path == path if is_exact else segments[: len(rule_segments)] == rule_segments
+            )
+            rank = (not is_exact, -len(rule_path))
             yield _IngressRule(
-                vagueness, fits, rank, _backend_service_key(ingress, http_path["backend"])
+                host_rank, matches, rank, _backend_service_key(ingress, http_path["backend"])
             )
 
 

@@ -33,11 +33,16 @@ PROXY_PROCESS_PREFIX = "kube-proxy-"
 
 
 def _hinted_backend_sets(
-    port: ServicePort, slices: Iterable[EndpointSlice], node: str, only_here: bool
+    port: ServicePort, slices: Iterable[EndpointSlice], node: str, is_local: bool
 ) -> Iterator[Backends]:
     """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
-    zones = {each.rest.get("zone") for one in slices for each in one.endpoints if each.rest}
-    for zone in filter(None, zones) if not only_here else ():
+    zones = {
+        each.rest.get("zone")
+        for endpoint_slice in slices
+        for each in endpoint_slice.endpoints
+        if each.rest
+    }
+    for zone in filter(None, zones) if not is_local else ():
         yield expected_backends(
             port, slices, "", topology_hints_for({"topology.kubernetes.io/zone": str(zone)}, node)
         )
@@ -58,34 +63,34 @@ class ProxyViews:
     by=(PROXY_PROCESS_PREFIX,),
 )
 def kube_proxy_rules_match_cache(
-    known: ProxyViews, seen: ReconcileBegan | RulesWritten
+    state: ProxyViews, event: ReconcileBegan | RulesWritten
 ) -> Generator[str, None, ProxyViews]:
     """The rules that kube-proxy writes match the Service and EndpointSlices in its informer
     caches.
     """
-    if isinstance(seen, ReconcileBegan):
-        return ProxyViews(known.views.set(seen.process, seen.view))
-    view = known.views[f"{PROXY_PROCESS_PREFIX}{seen.node}"]
-    service = view.get(Service, seen.service)
-    written, wanted = dict(seen.chains), set()
+    if isinstance(event, ReconcileBegan):
+        return ProxyViews(state.views.set(event.process, event.view))
+    view = state.views[f"{PROXY_PROCESS_PREFIX}{event.node}"]
+    service = view.get(Service, event.service)
+    written, addresses = dict(event.chains), set()
     if service is not None:
         slices = slices_of(service, view.list(EndpointSlice))
-        for at, port, only_here in service_frontends(service):
-            wanted.add(at)
-            ends = expected_backends(port, slices, seen.node if only_here else "")
-            if at not in written:
-                yield f"{seen.sentence()}, but has no rule for the Service's address {at}"
-            elif chain_backends(written[at]) not in (
-                ends,
-                *_hinted_backend_sets(port, slices, seen.node, only_here),
+        for address, port, is_local in service_frontends(service):
+            addresses.add(address)
+            backends = expected_backends(port, slices, event.node if is_local else "")
+            if address not in written:
+                yield f"{event.sentence()}, but has no rule for the Service's address {address}"
+            elif chain_backends(written[address]) not in (
+                backends,
+                *_hinted_backend_sets(port, slices, event.node, is_local),
             ):
                 yield (
-                    f"{seen.sentence()}; expected the backends of {at} to be "
-                    f"{format_backends(ends)}, according to kube-proxy's cache"
+                    f"{event.sentence()}; expected the backends of {address} to be "
+                    f"{format_backends(backends)}, according to kube-proxy's cache"
                 )
-    for at in sorted(set(written) - wanted):
-        yield f"{seen.sentence()}, but {at} is not an address of that Service"
-    return known
+    for address in sorted(set(written) - addresses):
+        yield f"{event.sentence()}, but {address} is not an address of that Service"
+    return state
 
 
 @transition(
@@ -101,11 +106,12 @@ def kube_proxy_syncs_on_every_event(
 
     The sync is of the Service that the event concerns.
     """
-    for seen in (each for each in observed if each.process.startswith(PROXY_PROCESS_PREFIX)):
-        for event in seen.events:
+    for notified in (each for each in observed if each.process.startswith(PROXY_PROCESS_PREFIX)):
+        for event in notified.events:
             meta = event.obj.metadata
             name = meta.name if event.kind == Service.kind else meta.labels.get(SERVICE_NAME_LABEL)
-            if name and f"{meta.namespace}/{name}" not in after.processes[seen.process].queue:
+            if name and f"{meta.namespace}/{name}" not in after.processes[notified.process].queue:
                 yield (
-                    f"{seen.sentence()}, but does not queue a sync of the rules for Service {name}"
+                    f"{notified.sentence()}, but does not queue "
+                    f"a sync of the rules for Service {name}"
                 )

@@ -38,28 +38,28 @@ class RequestFailures:
     sent_nowhere: str = ""
 
 
-def _describe_failure(plane: ControlPlane, seen: Requested) -> str:
+def _describe_failure(plane: ControlPlane, event: Requested) -> str:
     """Describe a request that failed although its Service had a serving pod, or return ""."""
-    service = None if seen.outcome.fate == ANSWERED else plane.object(Service.kind, seen.service)
-    if service is None or seen.outcome.is_denied or has_restricted_backends(service, seen):
+    service = None if event.outcome.fate == ANSWERED else plane.object(Service.kind, event.service)
+    if service is None or event.outcome.is_denied or has_restricted_backends(service, event):
         return ""
     serving_pod = next(serving_pod_keys(plane, service), None)
     if serving_pod is None:
         return ""
-    return f"{seen.sentence()}, although pod {serving_pod} is running and ready"
+    return f"{event.sentence()}, although pod {serving_pod} is running and ready"
 
 
 @ghost("network", start=lambda plane: RequestFailures(), sees=(Requested,))
 def last_failures(
-    known: RequestFailures, before: ControlPlane, seen: Requested, after: ControlPlane
+    failures: RequestFailures, before: ControlPlane, event: Requested, after: ControlPlane
 ) -> RequestFailures:
     """The last requests that failed although their Service had a serving pod."""
-    message = _describe_failure(after, seen)
+    message = _describe_failure(after, event)
     if not message:
-        return known
-    if seen.outcome.address:
-        return evolve(known, sent_in_vain=message)
-    return evolve(known, sent_nowhere=message) if seen.entry else known
+        return failures
+    if event.outcome.address:
+        return evolve(failures, sent_in_vain=message)
+    return evolve(failures, sent_nowhere=message) if event.entry else failures
 
 
 def routing_may_be_outdated(plane: ControlPlane, service: Service) -> bool:
@@ -69,6 +69,7 @@ def routing_may_be_outdated(plane: ControlPlane, service: Service) -> bool:
     change on. The Service may also list pods that are not ready, or that lack one of its ports.
     """
     pods = backend_pods(service, plane.objects(Pod.kind))
+    # The second of an endpoint's conditions is ``serving``.
     reported = {key_of(pod) for pod in pods if endpoint_conditions(service, pod)[1]}
     return bool(
         plane.cut
@@ -81,19 +82,20 @@ def routing_may_be_outdated(plane: ControlPlane, service: Service) -> bool:
 
 @ghost("network", start=lambda plane: frozenset[str](), sees=(Requested,))
 def failed_on_outdated_routing(
-    fields: frozenset[str], before: ControlPlane, seen: Requested, after: ControlPlane
+    fields: frozenset[str], before: ControlPlane, event: Requested, after: ControlPlane
 ) -> frozenset[str]:
     """The fields of ``last_failures`` whose request may have met outdated routing."""
-    if not (seen.outcome.address or seen.entry) or not _describe_failure(after, seen):
+    if not (event.outcome.address or event.entry) or not _describe_failure(after, event):
         return fields
-    field = {"sent_in_vain" if seen.outcome.address else "sent_nowhere"}
-    is_outdated = routing_may_be_outdated(after, after.object(Service.kind, seen.service))
+    field = {"sent_in_vain" if event.outcome.address else "sent_nowhere"}
+    is_outdated = routing_may_be_outdated(after, after.object(Service.kind, event.service))
     return fields | field if is_outdated else fields - field
 
 
 @always(
     "network",
     source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
+    # Anomaly N1: requests to a deleted pod fail until every node has updated its rules.
     anomaly="N1",
     unless=failed_on_outdated_routing,
     reads=lambda plane: None,
@@ -108,6 +110,7 @@ def service_never_routes_to_stopped_pod(nothing: None, failures: RequestFailures
 @always(
     "network",
     source="kubernetes/kubernetes issue 105617",
+    # Anomaly H7: pods on nodes that miss heartbeats lose their endpoints while still serving.
     anomaly="H7",
     unless=failed_on_outdated_routing,
     reads=lambda plane: None,

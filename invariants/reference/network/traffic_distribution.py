@@ -22,11 +22,11 @@ from wavetank.model.services.outcome import Requested
 
 @ghost("network", start=lambda plane: "", sees=(Requested,))
 def last_cross_zone_request(
-    known: str, before: ControlPlane, seen: Requested, after: ControlPlane
+    previous: str, before: ControlPlane, event: Requested, after: ControlPlane
 ) -> str:
     """The last request that left its zone although a ready pod was available there, or ""."""
-    service = after.object(Service.kind, seen.service)
-    client_zone, zone = zone_of(after, seen.entry), zone_of(after, seen.outcome.node)
+    service = after.object(Service.kind, event.service)
+    client_zone, zone = zone_of(after, event.entry), zone_of(after, event.outcome.node)
     if (
         service is None
         or not prefers_same_zone(service)
@@ -34,36 +34,36 @@ def last_cross_zone_request(
         or not zone
         or client_zone == zone
     ):
-        return known
+        return previous
     for key in serving_pod_keys(after, service):
         pod = after.object("Pod", key)
         if pod is not None and zone_of(after, pod.spec.node_name) == client_zone:
             return (
-                f"{seen.sentence()}; the request went to zone {zone}, although pod {key} in the "
+                f"{event.sentence()}; the request went to zone {zone}, although pod {key} in the "
                 f"client's zone {client_zone} is running and ready"
             )
-    return known
+    return previous
 
 
 @ghost("network", start=lambda plane: False, sees=(Requested,))
 def hints_did_not_apply(
-    found: bool, before: ControlPlane, seen: Requested, after: ControlPlane
+    previous: bool, before: ControlPlane, event: Requested, after: ControlPlane
 ) -> bool:
     """Whether the last request to leave its zone met outdated routing, or hints that kube-proxy
     ignores.
 
     It ignores them unless every endpoint has a zone, and for endpoints that are terminating.
     """
-    if not last_cross_zone_request("", before, seen, after):
-        return found
-    service = after.object(Service.kind, seen.service)
+    if not last_cross_zone_request("", before, event, after):
+        return previous
+    service = after.object(Service.kind, event.service)
     slices = slices_of(service, after.objects(EndpointSlice.kind))
     zones = ((e.rest.get("zone"), zone_of(after, e.node_name)) for s in slices for e in s.endpoints)
-    entry = after.machines[seen.entry].node
+    client_node = after.machines[event.entry].node
     return (
         routing_may_be_outdated(after, service)
         or any(not listed or listed != zone for listed, zone in zones)
-        or entry.metadata.labels.get(ZONE_LABEL) != zone_of(after, seen.entry)
+        or client_node.metadata.labels.get(ZONE_LABEL) != zone_of(after, event.entry)
         or any(map(is_deleting, backend_pods(service, after.objects("Pod"))))
     )
 
@@ -71,12 +71,13 @@ def hints_did_not_apply(
 @always(
     "network",
     source="KEP-4444: Traffic Distribution for Services (a preference, not a guarantee)",
+    # Anomaly N6: requests leave the zone until the client's node has updated its rules.
     anomaly="N6",
     unless=hints_did_not_apply,
     reads=lambda plane: None,
     ghosts=(last_cross_zone_request,),
 )
-def traffic_distribution_keeps_requests_in_zone(nothing: None, from_afar: str) -> Iterator[str]:
+def traffic_distribution_keeps_requests_in_zone(nothing: None, cross_zone: str) -> Iterator[str]:
     """Requests stay in the client's zone while a pod in that zone can serve them."""
-    if from_afar:
-        yield from_afar
+    if cross_zone:
+        yield cross_zone

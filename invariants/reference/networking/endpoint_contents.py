@@ -40,8 +40,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 
 
-def _find_topology_errors(view: View, service: Service, each: EndpointSlice) -> Iterator[str]:
-    for endpoint in each.endpoints if "Node" in view.kinds else ():
+def _find_topology_errors(
+    view: View, service: Service, endpoint_slice: EndpointSlice
+) -> Iterator[str]:
+    for endpoint in endpoint_slice.endpoints if "Node" in view.kinds else ():
         node = view.get("Node", endpoint.node_name)
         if node is not None:
             if endpoint.rest.get("zone") != (node.metadata.labels.get(ZONE_LABEL) or None):
@@ -55,18 +57,18 @@ def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: lis
     wanted = {
         (p.metadata.name, p.status.pod_ip) for p in pods if resolved_ports(service, p) == ports
     }
-    most = view.flags.get("max-endpoints-per-slice", 100)
+    limit = view.flags.get("max-endpoints-per-slice", 100)
     listed = {
         each.metadata.name: [(e.pod, *e.addresses) for e in each.endpoints]
         for each in view.list(EndpointSlice, service.metadata.namespace)
         if is_slice_of_service(each, service) and is_controlled_by(each, service)
         if each.ports == new.ports
     }
-    everywhere = Counter(endpoint for each in listed.values() for endpoint in each)
-    missing = len(wanted.difference(everywhere))
+    occurrences = Counter(endpoint for each in listed.values() for endpoint in each)
+    missing = len(wanted.difference(occurrences))
     for name, endpoints in listed.items():
-        stays = any(each in wanted and everywhere[each] == 1 for each in endpoints)
-        if stays and len(endpoints) + missing <= most:
+        stays_in_use = any(each in wanted and occurrences[each] == 1 for each in endpoints)
+        if stays_in_use and len(endpoints) + missing <= limit:
             return name
     return ""
 
@@ -94,48 +96,48 @@ def _wrongly_dropped_pods(
     sees=(Asked,),
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
-def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Iterator[str]:
+def endpointslice_writes_match_cached_service(nothing: None, event: Asked) -> Iterator[str]:
     """The controller writes only the slices that it manages, with the contents that it sees.
 
     It writes none for a Service without a selector or of type ExternalName. It creates none for a
     Service that is being deleted, or while an existing slice has room for all new endpoints. An
     endpoint stays in its slice for as long as its ports are the same.
     """
-    request, view = seen.request, seen.view
-    service = view.get(Service, str(seen.key))
+    request, view = event.request, event.view
+    service = view.get(Service, str(event.key))
     if service is None or not isinstance(request, Create | Update | Delete):
         return
     if not has_managed_endpoints(service):
-        yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
+        yield f"{event.sentence()}, although Service {event.key} selects no pods"
         return
-    each = getattr(request, "obj", None)
+    written = getattr(request, "obj", None)
     if not isinstance(request, Create):
         key = request.key if isinstance(request, Delete) else key_of(request.obj)
         cached = view.get(EndpointSlice, key)
         if cached is not None and not is_slice_of_service(cached, service):
             yield (
-                f"{seen.sentence()}, although that slice is being deleted, or belongs to another "
+                f"{event.sentence()}, although that slice is being deleted, or belongs to another "
                 "manager or Service"
             )
         elif cached is not None and is_controlled_by(cached, service):
-            kept = getattr(each, "endpoints", ())
-            if cached.endpoints and not kept and getattr(each, "ports", ()):
-                yield f"{seen.sentence()}, which leaves the slice empty instead of deleting it"
+            kept = getattr(written, "endpoints", ())
+            if cached.endpoints and not kept and getattr(written, "ports", ()):
+                yield f"{event.sentence()}, which leaves the slice empty instead of deleting it"
             for name in _wrongly_dropped_pods(view, service, cached, kept):
-                yield f"{seen.sentence()}, which removes the only endpoint of pod {name}"
-    if not isinstance(each, EndpointSlice):
+                yield f"{event.sentence()}, which removes the only endpoint of pod {name}"
+    if not isinstance(written, EndpointSlice):
         return
     pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
     errors = (
-        *find_slice_content_errors(service, each, pods),
-        *_find_topology_errors(view, service, each),
+        *find_slice_content_errors(service, written, pods),
+        *_find_topology_errors(view, service, written),
     )
-    yield from (f"{seen.sentence()}: {why}" for why in errors)
+    yield from (f"{event.sentence()}: {why}" for why in errors)
     if isinstance(request, Create):
         if is_deleting(service):
-            yield f"{seen.sentence()}, although Service {seen.key} is being deleted"
-        elif other := _slice_with_room(view, service, each, pods):
-            yield f"{seen.sentence()}, although {other} has room for the new endpoints"
+            yield f"{event.sentence()}, although Service {event.key} is being deleted"
+        elif other := _slice_with_room(view, service, written, pods):
+            yield f"{event.sentence()}, although {other} has room for the new endpoints"
 
 
 @transition(
@@ -150,11 +152,12 @@ def endpointslice_sync_skips_no_needed_write(
     action: Action,
     after: ControlPlane,
     observed: tuple[Any, ...],
-    asleep: MissedKeys = frozenset(),
+    missed: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """A sync writes nothing only if the cached slices match the cached Service, pods and nodes."""
     began = observed[-1]
-    if not isinstance(began, ReconcileBegan) or began.key in keys_stalled_by("J20", asleep):
+    # Anomaly J20: after one of its slices is relabelled, a Service gets no further updates.
+    if not isinstance(began, ReconcileBegan) or began.key in keys_stalled_by("J20", missed):
         return
     view = began.view
     service = view.get(Service, str(began.key))
@@ -165,6 +168,7 @@ def endpointslice_sync_skips_no_needed_write(
     pods = backend_pods(service, view.list(Pod, namespace))
     errors = list(find_membership_errors(service, slices, pods))
     for each in slices:
+        # Anomaly J21: a recreated Service without endpoints keeps its predecessor's placeholder.
         if not is_controlled_by(each, service) and not has_only_placeholder_slice(
             service, slices
         ):  # J21

@@ -40,40 +40,40 @@ from wavetank.model.semantic_types import Uid
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
 def endpointslice_endpoints_match_cached_pods(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """The controller writes only endpoints that match the pods in its cache.
 
     No slice has more endpoints than ``--max-endpoints-per-slice``.
     """
-    each = getattr(seen.request, "obj", None)
-    if not isinstance(each, EndpointSlice) or not seen.process.startswith(
+    written = getattr(event.request, "obj", None)
+    if not isinstance(written, EndpointSlice) or not event.process.startswith(
         ENDPOINT_SLICE_CONTROLLER
     ):
         return
-    most = seen.view.flags.get("max-endpoints-per-slice", 100)
-    if len(each.endpoints) > most:
+    limit = event.view.flags.get("max-endpoints-per-slice", 100)
+    if len(written.endpoints) > limit:
         yield (
-            f"{seen.sentence()} with {len(each.endpoints)} endpoints, exceeding "
-            f"--max-endpoints-per-slice={most}"
+            f"{event.sentence()} with {len(written.endpoints)} endpoints, exceeding "
+            f"--max-endpoints-per-slice={limit}"
         )
-    service = seen.view.get(Service, str(seen.key))
+    service = event.view.get(Service, str(event.key))
     if service is None:
-        yield f"{seen.sentence()}, but Service {seen.key} is not in its cache"
+        yield f"{event.sentence()}, but Service {event.key} is not in its cache"
         return
-    if not is_controlled_by(each, service):
+    if not is_controlled_by(written, service):
         yield (
-            f"{seen.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
+            f"{event.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
             "name"
         )
-    pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
-    shown: dict[tuple[str, str], EndpointConditions] = {
+    pods = backend_pods(service, event.view.list(Pod, service.metadata.namespace))
+    expected: dict[tuple[str, str], EndpointConditions] = {
         (pod.metadata.uid, pod.status.pod_ip): endpoint_conditions(service, pod) for pod in pods
     }
-    for uid, address, conditions in count_endpoints(each.endpoints):
-        if shown.get((uid, address)) != conditions:
+    for uid, address, conditions in count_endpoints(written.endpoints):
+        if expected.get((uid, address)) != conditions:
             yield (
-                f"{seen.sentence()} with endpoint {address}, but no pod in its cache has that "
+                f"{event.sentence()} with endpoint {address}, but no pod in its cache has that "
                 "address and those conditions"
             )
 
@@ -96,6 +96,10 @@ def _ready_endpoints_of_stopped_pods(
 
 
 def _stopped_pods_awaiting_removal(plane: ControlPlane) -> frozenset[Uid]:
+    """Return the stopped pods that are still ready endpoints for a known reason.
+
+    The controller does not manage their slice or may lag, or the stored pod still counts as ready.
+    """
     found = set()
     for each, _, uid, _ in _ready_endpoints_of_stopped_pods(plane):
         service = plane.object(Service.kind, managing_service_key(each) or "")
@@ -116,17 +120,18 @@ def _stopped_pods_awaiting_removal(plane: ControlPlane) -> frozenset[Uid]:
 
 @ghost("kube", start=_stopped_pods_awaiting_removal, when=machines)
 def stop_is_not_propagated_yet(
-    uids: frozenset[Uid], before: ControlPlane, seen: None, after: ControlPlane
+    uids: frozenset[Uid], before: ControlPlane, event: None, after: ControlPlane
 ) -> frozenset[Uid]:
     """The stopped pods whose status or EndpointSlice controller lags, or whose slice has none."""
-    now = _stopped_pods_awaiting_removal(after)
-    return uids if now == uids else now
+    current = _stopped_pods_awaiting_removal(after)
+    return uids if current == uids else current
 
 
 @always(
     "kube",
     source="kubernetes/kubernetes issue 47597; KEP-1669",
     when=machines,
+    # Anomaly J6: a terminating pod exits before it is removed from its Service's endpoints.
     anomaly="J6",
     unless=stop_is_not_propagated_yet,
 )

@@ -28,19 +28,19 @@ from wavetank.model.interface import Action
 
 
 @history("kube", source="endpoints_controller.go", sees=(Asked,), by=(ENDPOINTS_CONTROLLER,))
-def endpoints_of_selectorless_service_are_untouched(nothing: None, seen: Asked) -> Iterator[str]:
+def endpoints_of_selectorless_service_are_untouched(nothing: None, event: Asked) -> Iterator[str]:
     """The Endpoints controller writes only for Services that select pods.
 
     It deletes only its own Endpoints objects, and only those without a Service.
     """
-    service = seen.view.get(Service, str(seen.key))
-    if isinstance(seen.request, Delete):
-        cached = seen.view.get("Endpoints", seen.request.key)
+    service = event.view.get(Service, str(event.key))
+    if isinstance(event.request, Delete):
+        cached = event.view.get("Endpoints", event.request.key)
         labels = {} if cached is None else dict(cached.metadata.labels)
         if service is not None or not ENDPOINTS_MANAGED_BY_LABEL.items() <= labels.items():
-            yield f"{seen.sentence()}, although a Service or a user still manages that object"
+            yield f"{event.sentence()}, although a Service or a user still manages that object"
     elif service is None or not has_managed_endpoints(service):
-        yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
+        yield f"{event.sentence()}, although Service {event.key} selects no pods"
 
 
 @transition(
@@ -53,13 +53,15 @@ def endpoints_object_matches_cached_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
     """Each sync writes an Endpoints object that matches its cache, unless the cached one does."""
-    began, *asked = observed
+    began, *requests = observed
     if not isinstance(began, ReconcileBegan):
         return
     view, key = began.view, str(began.key)
     service = view.get(Service, key)
     if service is not None and has_managed_endpoints(service):
-        endpoints = getattr(asked[0].request, "obj", None) if asked else view.get("Endpoints", key)
+        endpoints = (
+            getattr(requests[0].request, "obj", None) if requests else view.get("Endpoints", key)
+        )
         pods = view.list(Pod, service.metadata.namespace)
         for why in find_endpoints_errors(service, endpoints, pods):
             yield f"{began.sentence()}, after which {why}"

@@ -40,15 +40,16 @@ def service_allocator_changes_one_value_per_write(
 
     It thus never takes a value twice, nor undoes the allocation of a concurrent request.
     """
-    for seen in observed:
-        if seen.verb != "updated" or isinstance(
-            getattr(seen.request, "obj", None), RangeAllocation
+    for event in observed:
+        if event.verb != "updated" or isinstance(
+            getattr(event.request, "obj", None), RangeAllocation
         ):
             continue
-        old, new = seen.before.given, seen.obj.given
+        # ``given`` holds the allocated values.
+        old, new = event.before.given, event.obj.given
         if len({*old} ^ {*new}) != 1 or len({*new}) != len(new):
             yield (
-                f"{seen.sentence()}: the allocated values went from {list(old)} to {list(new)}; "
+                f"{event.sentence()}: the allocated values went from {list(old)} to {list(new)}; "
                 "expected exactly one to be added or removed"
             )
 
@@ -75,8 +76,8 @@ class RepairPass:
     @property
     def left(self) -> frozenset[str]:
         """The values that must be allocated after the pass."""
-        before = Counter(self.misses.get(self.range, ()))
-        kept = (each for each in self.given if before[each] + 1 < PASSES_BEFORE_RELEASE)
+        miss_counts = Counter(self.misses.get(self.range, ()))
+        kept = (each for each in self.given if miss_counts[each] + 1 < PASSES_BEFORE_RELEASE)
         return frozenset((*kept, *(self.used or ())))
 
 
@@ -88,41 +89,44 @@ class RepairPass:
     by=(REPAIR_CONTROLLER,),
 )
 def service_repair_frees_leaks_after_three_passes(
-    repair: RepairPass, seen: ReconcileBegan | Answered | ReconcileRan
+    repair: RepairPass, event: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, RepairPass]:
     """A repair pass releases exactly the allocations that three consecutive passes found unused."""
-    if seen.process != REPAIR_CONTROLLER:
+    if event.process != REPAIR_CONTROLLER:
         return repair
-    if isinstance(seen, ReconcileBegan):
-        return RepairPass(repair.misses if seen.memory else FrozenMap(), str(seen.key))
-    if isinstance(seen, ReconcileRan):
-        if not repair.range and not seen.requeue_after:
+    if isinstance(event, ReconcileBegan):
+        return RepairPass(repair.misses if event.memory else FrozenMap(), str(event.key))
+    if isinstance(event, ReconcileRan):
+        if not repair.range and not event.requeue_after:
             yield (
-                f"{seen.sentence()}: the repair loop fails, although it is not an error that no "
+                f"{event.sentence()}: the repair loop fails, although it is not an error that no "
                 "allocation exists yet"
             )
-        if repair.used is None or not seen.requeue_after:
+        if repair.used is None or not event.requeue_after:
             return repair
         if repair.given != repair.left:
             yield (
-                f"{seen.sentence()}, leaving {sorted(repair.given)} allocated; expected "
+                f"{event.sentence()}, leaving {sorted(repair.given)} allocated; expected "
                 f"{sorted(repair.left)}"
             )
-        missed = repair.given - repair.used
-        earlier = (each for each in repair.misses.get(repair.range, ()) if each in missed)
-        return RepairPass(repair.misses.set(repair.range, tuple(sorted((*earlier, *missed)))))
-    if not seen.response.ok:
-        is_none = isinstance(seen.request, Get) and seen.response.code == 404
-        return RepairPass(repair.misses) if is_none else repair
-    if isinstance(seen.request, List):
-        taken = (each for kv in seen.response.obj for each in allocated_ips_and_ports(kv.value))
-        mark = "port" if repair.range == NODE_PORT_RANGE_NAME else "."
-        return evolve(repair, used=frozenset(each for each in taken if mark in each))
-    given = range_allocation_values(seen.response.obj)
-    if isinstance(seen.request, Update) and (given != repair.left or given == repair.given):
+        unused = repair.given - repair.used
+        earlier = (each for each in repair.misses.get(repair.range, ()) if each in unused)
+        return RepairPass(repair.misses.set(repair.range, tuple(sorted((*earlier, *unused)))))
+    if not event.response.ok:
+        is_missing = isinstance(event.request, Get) and event.response.code == 404
+        return RepairPass(repair.misses) if is_missing else repair
+    if isinstance(event.request, List):
+        values = (each for kv in event.response.obj for each in allocated_ips_and_ports(kv.value))
+        # Keep the values of this range: node ports contain "port", and IP addresses a dot.
+        marker = "port" if repair.range == NODE_PORT_RANGE_NAME else "."
+        return evolve(repair, used=frozenset(each for each in values if marker in each))
+    allocated = range_allocation_values(event.response.obj)
+    if isinstance(event.request, Update) and (
+        allocated != repair.left or allocated == repair.given
+    ):
         yield (
-            f"{seen.sentence()}: the allocations go from {sorted(repair.given)} to "
-            f"{sorted(given)}; expected "
+            f"{event.sentence()}: the allocations go from {sorted(repair.given)} to "
+            f"{sorted(allocated)}; expected "
             f"{'no update' if repair.left == repair.given else sorted(repair.left)}"
         )
-    return evolve(repair, given=given)
+    return evolve(repair, given=allocated)

@@ -44,7 +44,7 @@ NO_DESIRED_MEMBERS: DesiredMembers = FrozenMap()
     needs=runs_controllers(DATABASE_OPERATOR),
 )
 def sent_to_the_operator(
-    wanted: DesiredMembers, before: ControlPlane, seen: None, after: ControlPlane
+    desired: DesiredMembers, before: ControlPlane, event: None, after: ControlPlane
 ) -> DesiredMembers:
     """The member counts that the API server has sent on the operator's watch, processed or not."""
     cache = after.cache_for(DATABASE_OPERATOR) if has_operator(after) else None
@@ -54,9 +54,9 @@ def sent_to_the_operator(
     for each in cache.objects.get(DATABASE_KIND, NO_OBJECTS).values():
         uid, members = each.obj.metadata.uid, each.obj.spec["members"]
         if not is_deleting(each.obj):
-            is_known = uid in wanted and wanted[uid][0] == members
-            sent[uid] = wanted[uid] if is_known else (members, after.clock)
-    return wanted if sent == dict(wanted.items()) else FrozenMap(sent)
+            is_unchanged = uid in desired and desired[uid][0] == members
+            sent[uid] = desired[uid] if is_unchanged else (members, after.clock)
+    return desired if sent == dict(desired.items()) else FrozenMap(sent)
 
 
 @ghost(
@@ -67,20 +67,20 @@ def sent_to_the_operator(
     only=Only(requests=(Delete,)),
 )
 def operator_deletes_from_a_stale_cache(
-    is_stale: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+    is_stale: bool, before: ControlPlane, event: Asked, after: ControlPlane
 ) -> bool:
     """Whether the operator's last deletion was based on an outdated Database or dependent."""
-    request, cache = seen.request, after.cache_for(seen.process)
+    request, cache = event.request, after.cache_for(event.process)
     if not isinstance(request, Delete) or cache is None:
         return True
-    sent = cache.objects.get(DATABASE_KIND, NO_OBJECTS).get(str(seen.key))
+    sent = cache.objects.get(DATABASE_KIND, NO_OBJECTS).get(str(event.key))
     cached, stored = (
-        seen.view.get(request.kind, request.key),
+        event.view.get(request.kind, request.key),
         before.object(request.kind, request.key),
     )
     return (
         sent is None
-        or sent.obj != seen.view.get(DATABASE_KIND, str(seen.key))
+        or sent.obj != event.view.get(DATABASE_KIND, str(event.key))
         or stored is None
         or getattr(cached, "metadata", None) != stored.metadata
     )
@@ -93,6 +93,7 @@ def operator_deletes_from_a_stale_cache(
     by=(DATABASE_OPERATOR,),
     only=Only(requests=(Delete,)),
     ghosts=(sent_to_the_operator,),
+    # Anomaly A16: an operator with a backlog of events deletes a member that is required again.
     anomaly="A16",
     unless=operator_deletes_from_a_stale_cache,
 )
@@ -101,25 +102,25 @@ def database_operator_keeps_members_despite_watch_lag(
     action: Action,
     after: ControlPlane,
     observed: tuple[Asked, ...],
-    wanted: DesiredMembers,
+    desired: DesiredMembers,
 ) -> Iterator[str]:
     """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
     more.
 
     Kubernetes does not promise this, because an informer's delay has no bound.
     """
-    for seen in observed:
-        request = seen.request
-        if seen.process != DATABASE_OPERATOR or not isinstance(request, Delete) or not seen.first:
+    for event in observed:
+        request = event.request
+        if event.process != DATABASE_OPERATOR or not isinstance(request, Delete) or not event.first:
             continue
         obj = before.stored_object(request.kind, request.key)
         owner = None if obj is None else controller_of(obj)
-        if owner is not None and owner.uid in wanted:
-            members, since = wanted[owner.uid]
+        if owner is not None and owner.uid in desired:
+            members, since = desired[owner.uid]
             age = after.clock - since
             if int(request.key.rpartition("-")[2]) < members and age >= LONG_LAG:
                 yield (
-                    f"{seen.sentence()}, although the Database requires that member; the event "
+                    f"{event.sentence()}, although the Database requires that member; the event "
                     f"that says so has waited in the operator's queue for {age} s"
                 )
 
@@ -138,7 +139,7 @@ def database_operator_cache_shows_reverted_scale_down(plane: ControlPlane) -> bo
     """The operator's cache shows a scale-down of a Database that has since been reverted."""
     claims = len(plane.objects("PersistentVolumeClaim"))
     return any(
-        known.obj.spec["members"] < min(claims, now.spec["members"])
-        for key, known in plane.informers[DATABASE_KIND][DATABASE_OPERATOR].objects.items()
-        if (now := plane.stored_object(DATABASE_KIND, key)) is not None
+        cached.obj.spec["members"] < min(claims, stored.spec["members"])
+        for key, cached in plane.informers[DATABASE_KIND][DATABASE_OPERATOR].objects.items()
+        if (stored := plane.stored_object(DATABASE_KIND, key)) is not None
     )

@@ -29,9 +29,11 @@ def _disks_of_pod(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]
         if claim := storage.claims.get(f"{pod.metadata.namespace}/{name}"):
             if volume := storage.volume_of(claim):
                 source = volume.spec.rest
-            elif found := storage.class_of(claim):
+            elif storage_class := storage.class_of(claim):
                 yield (
-                    _IN_TREE_PROVISIONERS.get(found.provisioner, (found.provisioner,))[0],
+                    _IN_TREE_PROVISIONERS.get(
+                        storage_class.provisioner, (storage_class.provisioner,)
+                    )[0],
                     claim.metadata.uid,
                 )
         if handle := (source.get("csi") or {}).get("volumeHandle"):
@@ -44,12 +46,15 @@ def _disks_of_pod(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]
 def find_exceeded_attach_limit(
     storage: StorageObjects, csi_node: Any, pods: Iterable[Pod], neighbours: Iterable[Pod]
 ) -> str | None:
-    """Return a message if the pods add a disk beyond one of the limits in ``csi_node``."""
+    """Return a message if the pods add a disk beyond one of the limits in ``csi_node``.
+
+    ``neighbours`` are the pods that are already on the node.
+    """
     attached = {disk for each in neighbours for disk in _disks_of_pod(storage, each)}
-    new = {disk for each in pods for disk in _disks_of_pod(storage, each)} - attached
+    added = {disk for each in pods for disk in _disks_of_pod(storage, each)} - attached
     for each in csi_node.rest.get("spec", {}).get("drivers") or ():
         limit = (each.get("allocatable") or {}).get("count")
-        disks = {disk for disk in attached | new if disk[0] == each["name"]}
-        if limit is not None and disks & new and len(disks) > limit:
+        disks = {disk for disk in attached | added if disk[0] == each["name"]}
+        if limit is not None and disks & added and len(disks) > limit:
             return f"the node has reached its max volume count for CSI driver {each['name']}"
     return None

@@ -15,13 +15,13 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 
 
-def _has_time_passed(before: ControlPlane, seen: ReconcileRan) -> bool:
+def _clock_advanced_during_sync(before: ControlPlane, event: ReconcileRan) -> bool:
     """Return whether the clock has advanced since the sync that has just ended began."""
-    process = before.processes[seen.process]
+    process = before.processes[event.process]
     return any(
         isinstance(view, View) and view.now != before.now(process)
         for each in process.running.values()
-        if each.key == seen.key
+        if each.key == event.key
         for view in each.waiting.arguments
     )
 
@@ -35,7 +35,7 @@ def _has_time_passed(before: ControlPlane, seen: ReconcileRan) -> bool:
 def deferred_keys(
     keys: MissedKeys,
     before: ControlPlane,
-    seen: ReconcileBegan | Answered | ReconcileRan,
+    event: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
 ) -> MissedKeys:
     """The keys whose last sync may have left work that is not queued in time.
@@ -43,14 +43,14 @@ def deferred_keys(
     The CronJob controller computes its delay from the start of a sync and waits from the end, so
     a slow sync makes the next run late. The namespace controller only logs a failed status update.
     """
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
-        return keys - {(name, str(seen.key))} if keys else keys
-    if isinstance(seen, ReconcileRan):
-        has_timer = name.startswith(CRON_JOB_CONTROLLER) and seen.requeue_after
-        is_late = has_timer and _has_time_passed(before, seen)
-        return keys | {(name, str(seen.key))} if is_late else keys
-    if seen.response.ok or not isinstance(seen.request, UpdateStatus):
+    name = event.process
+    if isinstance(event, ReconcileBegan):
+        return keys - {(name, str(event.key))} if keys else keys
+    if isinstance(event, ReconcileRan):
+        has_timer = name.startswith(CRON_JOB_CONTROLLER) and event.requeue_after
+        is_late = has_timer and _clock_advanced_during_sync(before, event)
+        return keys | {(name, str(event.key))} if is_late else keys
+    if event.response.ok or not isinstance(event.request, UpdateStatus):
         return keys
     is_ignored = name.startswith(NAMESPACE_CONTROLLER)
-    return keys | {(name, seen.request.obj.metadata.name)} if is_ignored else keys
+    return keys | {(name, event.request.obj.metadata.name)} if is_ignored else keys

@@ -75,23 +75,26 @@ class DeploymentSync:
 
 
 def finished_deployment_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> DeploymentSync | None:
-    """Return the sync that has just ended, unless it had no Deployment or its claim failed."""
+    """Return the sync that has just ended, or None if it had no Deployment.
+
+    The result is also None if the sync failed to adopt or release its ReplicaSets.
+    """
     sync = syncs.get(seen.process)
     return None if sync is None else _build_deployment_sync(sync)
 
 
 @memoize_last_call
 def _build_deployment_sync(sync: ControllerSync) -> DeploymentSync | None:
-    claim = dependent_claiming_of(sync)
-    if claim is None or claim.failure is not None:
+    claiming = dependent_claiming_of(sync)
+    if claiming is None or claiming.failure is not None:
         return None
-    owner, sets, answers = claim.owner, claim.owned, claim.rest
+    owner, sets, answers = claiming.owner, claiming.owned, claiming.rest
     new = next((rs for rs in sets if has_current_template(rs, owner)), None)
     updated = (
         each.request.obj for each in responses_to_request_type(answers, Update, ReplicaSet.kind)
     )
     is_live = not is_deleting(owner)
-    is_requested = ROLLBACK_ANNOTATION in owner.metadata.annotations
+    wants_rollback = ROLLBACK_ANNOTATION in owner.metadata.annotations
     return DeploymentSync(
         owner,
         sync.view,
@@ -100,7 +103,7 @@ def _build_deployment_sync(sync: ControllerSync) -> DeploymentSync | None:
         new,
         old=[rs for rs in sets if rs is not new],
         requested={rs.metadata.name: rs for rs in (*sets, *updated)},
-        rolls_back=is_live and is_requested and not owner.spec.paused,
+        rolls_back=is_live and wants_rollback and not owner.spec.paused,
         manages_replica_sets=is_live and not responses_to_request_type(answers, Update, owner.kind),
         creates=bool(responses_to_request_type(answers, Create, ReplicaSet.kind)),
         has_failed=any(

@@ -22,13 +22,16 @@ def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
         not getattr(each, "fulfilled", True) for each in memory.values()
     ):
         return True
+    # ``later`` holds the delayed keys, as (due time, key).
     if process.name not in ("replicaset-controller", "daemonset-controller"):
         return bool(process.later)
-    waits = not all(getattr(each, "fulfilled", False) for each in memory.values())
+    is_waiting = not all(getattr(each, "fulfilled", False) for each in memory.values())
     # it is waiting to observe its own write
-    waits = waits or any(key in process.written for _, key in process.later)
+    is_waiting = is_waiting or any(key in process.written for _, key in process.later)
     owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
-    return bool(process.later) and (waits or any(each.spec.min_ready_seconds for each in owners))
+    return bool(process.later) and (
+        is_waiting or any(each.spec.min_ready_seconds for each in owners)
+    )
 
 
 def is_idle(plane: ControlPlane, controller: Controller) -> bool:
@@ -39,6 +42,7 @@ def is_idle(plane: ControlPlane, controller: Controller) -> bool:
         or process.queue
         or process.running
         or _has_pending_requeue(plane, process)
+        # A process that takes part in leader election never counts as idle.
         or process.candidacy
     ):
         return False
@@ -48,5 +52,6 @@ def is_idle(plane: ControlPlane, controller: Controller) -> bool:
             name in plane.informers.get(stream, ()) and plane.is_watching(name, stream)
             for stream in plane.watched_by(controller)
         )
+        # No watch event is still to be delivered.
         and not plane.has_news(controller)
     )

@@ -66,16 +66,17 @@ class JobSync:
         self.errors: set[type] = set()
         self.has_pods = True
         self._read_calls(sync)
-        known = sync.memory.get(job.metadata.uid)
+        memory = sync.memory.get(job.metadata.uid)
         self.is_waiting = bool(
-            known
-            and (known.creations > 0 or known.deletions)
-            and self.now - known.since <= EXPECTATIONS_TIMEOUT
+            memory
+            and (memory.creations > 0 or memory.deletions)
+            and self.now - memory.since <= EXPECTATIONS_TIMEOUT
         )
         self.active = [pod for pod in self.pods if is_active(pod)]
         self.terminating = [p for p in self.pods if is_deleting(p) and not is_terminal(p)]
         self._with_finalizer = list(filter(has_tracking_finalizer, self.pods))
-        removed = getattr(known, "let_go", ())
+        # ``let_go`` holds the UIDs of the pods whose finalizer the controller has removed.
+        removed = getattr(memory, "let_go", ())
         self.tracked = [pod for pod in self._with_finalizer if pod.metadata.uid not in removed]
 
     def _read_calls(self, sync: ControllerSync) -> None:
@@ -92,10 +93,11 @@ class JobSync:
                 self.deleted[request.key] = response
             elif isinstance(request, Get) and request.kind == Job.kind:
                 live = response.obj if response.ok else None
-                is_there = live is not None and not is_deleting(live)
-                self.has_pods &= is_there and response.obj.metadata.uid == self.job.metadata.uid
+                is_alive = live is not None and not is_deleting(live)
+                self.has_pods &= is_alive and response.obj.metadata.uid == self.job.metadata.uid
             elif isinstance(request, Get | Update):
                 key = request.key if isinstance(request, Get) else key_of(request.obj)
+                # A conflict is no error if further requests follow it.
                 is_retried = response.code == 409 and (request, response) != sync.calls[-1]
                 is_error &= not is_retried
                 if key in owned:
@@ -145,8 +147,8 @@ class JobSync:
     def completed_indexes(self) -> set[int]:
         """The indexes for which a pod has succeeded."""
         new = (completion_index(p) for p in self._with_finalizer if p.status.phase == "Succeeded")
-        known = parse_indexes(self.job.status.completed_indexes).union(new)
-        return {index for index in known if index in self.indexes}
+        completed = parse_indexes(self.job.status.completed_indexes).union(new)
+        return {index for index in completed if index in self.indexes}
 
     @cached_property
     def failed_indexes(self) -> set[int]:
@@ -154,14 +156,14 @@ class JobSync:
         job, limit = self.job, self.job.spec.backoff_limit_per_index
         if limit is None:
             return set()
-        known = parse_indexes(job.status.failed_indexes)
+        failed = parse_indexes(job.status.failed_indexes)
         for pod in (each for each in self._with_finalizer if counts_as_failed(job, each)):
             action = failure_policy_action(job, pod)
             if action == "FailIndex" or (
                 action != "Ignore" and earlier_index_failures(pod)[0] >= limit
             ):
-                known.add(completion_index(pod))
-        return {index for index in known if index in self.indexes}
+                failed.add(completion_index(pod))
+        return {index for index in failed if index in self.indexes}
 
     @property
     def succeeded(self) -> int:
@@ -197,11 +199,14 @@ class JobSync:
         for pod in self.pods:
             if pod.status.phase == "Failed" and failure_policy_action(job, pod) == "FailJob":
                 yield "PodFailurePolicy", f"failed pod {key_of(pod)} matches a FailJob rule"
-        if (left := self.seconds_to_deadline) is not None and left <= 0:
+        if (time_left := self.seconds_to_deadline) is not None and time_left <= 0:
             yield "DeadlineExceeded", f"activeDeadlineSeconds={spec.active_deadline_seconds} passed"
-        limit = f"backoffLimit={spec.backoff_limit}"
+        limit_text = f"backoffLimit={spec.backoff_limit}"
         if self.failed > spec.backoff_limit:
-            yield "BackoffLimitExceeded", f"{format_count(self.failed, 'pod')} failed with {limit}"
+            yield (
+                "BackoffLimitExceeded",
+                f"{format_count(self.failed, 'pod')} failed with {limit_text}",
+            )
         restarts = sum(
             each.restart_count
             for pod in self.pods
@@ -210,12 +215,18 @@ class JobSync:
         )
         counts_restarts = spec.template.spec.restart_policy == "OnFailure"
         if counts_restarts and restarts and restarts >= spec.backoff_limit:
-            yield "BackoffLimitExceeded", f"it has {format_count(restarts, 'restart')} with {limit}"
-        lost, most = self.failed_indexes, spec.max_failed_indexes
-        if most is not None and len(lost) > most:
-            yield "MaxFailedIndexesExceeded", f"indexes {sorted(lost)} failed; {most} may fail"
-        elif lost and len(lost) + len(self.completed_indexes) >= len(self.indexes):
-            yield "FailedIndexes", f"all indexes have finished, and {sorted(lost)} failed"
+            yield (
+                "BackoffLimitExceeded",
+                f"it has {format_count(restarts, 'restart')} with {limit_text}",
+            )
+        failed, max_failed = self.failed_indexes, spec.max_failed_indexes
+        if max_failed is not None and len(failed) > max_failed:
+            yield (
+                "MaxFailedIndexesExceeded",
+                f"indexes {sorted(failed)} failed; {max_failed} may fail",
+            )
+        elif failed and len(failed) + len(self.completed_indexes) >= len(self.indexes):
+            yield "FailedIndexes", f"all indexes have finished, and {sorted(failed)} failed"
 
     @property
     def seconds_to_deadline(self) -> int | None:
@@ -230,11 +241,11 @@ class JobSync:
         """Whether the completed indexes satisfy a rule of the success policy."""
         policy = self.job.spec.success_policy
         for rule in () if policy is None else policy.rules:
-            wanted = set(self.indexes)
+            eligible = set(self.indexes)
             if rule.succeeded_indexes is not None:
-                wanted &= parse_indexes(rule.succeeded_indexes)
-            enough = len(wanted) if rule.succeeded_count is None else rule.succeeded_count
-            if wanted and len(wanted & self.completed_indexes) >= enough:
+                eligible &= parse_indexes(rule.succeeded_indexes)
+            required = len(eligible) if rule.succeeded_count is None else rule.succeeded_count
+            if eligible and len(eligible & self.completed_indexes) >= required:
                 return True
         return False
 
@@ -320,11 +331,11 @@ def _build_job_sync(sync: ControllerSync) -> JobSync | None:
         return None
     if getattr(sync.memory.get(job.metadata.uid), "has_ended", False):
         return None
-    found = JobSync(sync, job)
+    job_sync = JobSync(sync, job)
     is_cleanup = bool(sync.calls) and all(
         _is_old_job_cleanup(sync, job, each) for each, _ in sync.calls
     )
-    return found if found.has_pods and not is_cleanup else None
+    return job_sync if job_sync.has_pods and not is_cleanup else None
 
 
 def finished_job_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> JobSync | None:

@@ -40,18 +40,29 @@ SyncStart = tuple[str, str, int]
     by=(KUBELET_PREFIX,),
 )
 def last_kubelet_sync(
-    look: SyncStart, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
+    sync_start: SyncStart,
+    before: ControlPlane,
+    event: ReconcileBegan | Notified,
+    after: ControlPlane,
 ) -> SyncStart:
     """The most recently started kubelet sync. It is cleared when that kubelet gets a pod event."""
-    if isinstance(seen, Notified):
-        return ("", "", 0) if seen.process == look[0] and seen.stream[:3] == "Pod" else look
-    if seen.process[:8] != KUBELET_PREFIX:
-        return look
-    return seen.process, str(seen.key), seen.view.now
+    if isinstance(event, Notified):
+        return (
+            ("", "", 0)
+            if event.process == sync_start[0] and event.stream[:3] == "Pod"
+            else sync_start
+        )
+    # A kubelet's process name is the 8 characters of "kubelet-", followed by its node's name.
+    if event.process[:8] != KUBELET_PREFIX:
+        return sync_start
+    return event.process, str(event.key), event.view.now
 
 
 def is_current_sync(look: SyncStart, plane: ControlPlane, process: str, key: object) -> bool:
-    """Return whether ``look`` is this process's sync of this key, with no time passed since."""
+    """Return whether this process began to sync this key, and no time has passed since.
+
+    ``look`` is the value of :data:`last_kubelet_sync`.
+    """
     return look[:2] == (process, key) and look[2] == plane.now(
         plane.processes[ProcessName(process)]
     )
@@ -65,6 +76,7 @@ def view_for_pod_sync(before: ControlPlane, node: str, key: str) -> View:
     process = before.processes[ProcessName(KUBELET_PREFIX + node)]
     for running in process.running.values():
         if running.key == key:
+            # The first argument of a sync's program is its view of the caches.
             view: View = running.waiting.arguments[0]
             return view
     kinds = (Pod.kind, Node.kind)
@@ -131,32 +143,33 @@ def completed_pod_syncs(
 ) -> tuple[CompletedPodSync, ...]:
     """Return the pod syncs that completed in a step, for pods that are not being deleted.
 
-    With ``deleted``, return those of pods that are being deleted instead.
+    ``look`` is the value of :data:`last_kubelet_sync`. With ``deleted``, return the syncs of pods
+    that are being deleted instead.
     """
     return _live_and_deleted_pod_syncs(plane, observed, look)[deleted]
 
 
 @memoize_last_call
 def _live_and_deleted_pod_syncs(
-    plane: ControlPlane, observed: tuple[ReconcileRan, ...], look: SyncStart
+    plane: ControlPlane, observed: tuple[ReconcileRan, ...], sync_start: SyncStart
 ) -> tuple[tuple[CompletedPodSync, ...], tuple[CompletedPodSync, ...]]:
     """Return the completed syncs of live pods and of deleted pods. Many invariants read them."""
-    found: tuple[list[CompletedPodSync], list[CompletedPodSync]] = [], []
-    for seen in observed:
-        if not is_current_sync(look, plane, seen.process, seen.key):
+    by_deleting: tuple[list[CompletedPodSync], list[CompletedPodSync]] = [], []
+    for event in observed:
+        if not is_current_sync(sync_start, plane, event.process, event.key):
             continue
-        node = seen.process[8:]
-        process, machine = plane.processes[seen.process], plane.machines[node]
-        cached = plane.informers[f"Pod@{node}"][ProcessName(seen.process)].objects.get(
-            str(seen.key)
+        node = event.process[8:]
+        process, machine = plane.processes[event.process], plane.machines[node]
+        cached = plane.informers[f"Pod@{node}"][ProcessName(event.process)].objects.get(
+            str(event.key)
         )
-        pod = pod_to_run(machine, str(seen.key), None if cached is None else cached.obj)
+        pod = pod_to_run(machine, str(event.key), None if cached is None else cached.obj)
         if pod is None:
             continue
-        if seen.key in process.queue:  # the pod changed during the sync
+        if event.key in process.queue:  # the pod changed during the sync
             continue
         if not is_terminal(pod):
             sandbox = machine.pods.get(pod.metadata.uid)
             sync = CompletedPodSync(plane.now(process), process, machine, pod, sandbox)
-            found[is_deleting(pod)].append(sync)
-    return tuple(found[False]), tuple(found[True])
+            by_deleting[is_deleting(pod)].append(sync)
+    return tuple(by_deleting[False]), tuple(by_deleting[True])

@@ -27,29 +27,30 @@ _TRACKED_CONTROLLERS = (REPLICA_SET_CONTROLLER, JOB_CONTROLLER)
 
 @trigger("kube", sees=(ReconcileBegan, Answered), by=_TRACKED_CONTROLLERS)
 def pod_may_be_uncached_and_unexpected(
-    before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
+    before: ControlPlane, event: ReconcileBegan | Answered, after: ControlPlane
 ) -> TriggerResult:
     """A ReplicaSet or Job may have a pod that is neither in the cache nor expected.
 
     Its creation got a server error, its expectation expired, or the controller lost that in a
     restart and began with a stale cache.
     """
-    if seen.process not in _TRACKED_CONTROLLERS:
+    if event.process not in _TRACKED_CONTROLLERS:
         return False
-    if isinstance(seen, Answered):
-        if not isinstance(seen.request, Create) or seen.response.code < MIN_SERVER_ERROR_CODE:
+    # Each result is either False, or the UID of the owner to exempt from the invariant.
+    if isinstance(event, Answered):
+        if not isinstance(event.request, Create) or event.response.code < MIN_SERVER_ERROR_CODE:
             return False
-        reference = controller_of(seen.request.obj)
+        reference = controller_of(event.request.obj)
         return reference is not None and (reference.uid,)
-    owner = seen.view.get(WORKLOAD_KINDS[seen.process][0], str(seen.key))
+    owner = event.view.get(WORKLOAD_KINDS[event.process][0], str(event.key))
     if owner is None:
         return False
     uid = owner.metadata.uid
-    if (expected := (seen.memory or {}).get(uid)) is not None:
-        has_expired = seen.view.now - expected.since > EXPECTATIONS_TIMEOUT
+    if (expectations := (event.memory or {}).get(uid)) is not None:
+        has_expired = event.view.now - expectations.since > EXPECTATIONS_TIMEOUT
         stops_waiting = has_expired and not before.config.stale_controller_consistency
-        return expected.creations > 0 and stops_waiting and (uid,)
+        return expectations.creations > 0 and stops_waiting and (uid,)
     if before.config.controller_replicas == 1 and not was_fault_injected(before, "crash process"):
         return False
-    is_stale = before.next_change(seen.process, Pod.kind) is not None
+    is_stale = before.next_change(event.process, Pod.kind) is not None
     return (is_stale or any_api_server_lags(before)) and (uid,)

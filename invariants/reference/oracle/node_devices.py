@@ -36,45 +36,52 @@ class _UndecidedError(Exception):
 
 def find_device_conflict(view: View, pod: Pod, node: Node, placed: PlacedPods) -> str | None:
     """Return why the pod cannot get its devices on the node, "" if it can, or None if unknown."""
-    own = dict(_resource_claims_of(view, pod))
-    if not all(own.values()):
+    own_claims = dict(_resource_claims_of(view, pod))
+    if not all(own_claims.values()):
         return "one of its claims or templates does not exist"
-    ways = (
-        way
-        for claim in own.values()
+    alternatives = (
+        alternative
+        for claim in own_claims.values()
         for r in device_requests_of(claim)
-        for way in request_alternatives(r)
+        for alternative in request_alternatives(r)
     )
-    if not all(view.get(CLASS, str(way["deviceClassName"])) for way in ways):
+    if not all(
+        view.get(CLASS, str(alternative["deviceClassName"])) for alternative in alternatives
+    ):
         return "one of its device classes does not exist"
-    devices, held = _current_devices(view), dict[str, Any]()
-    attached = [each for each in devices if not each[2].get("nodeName")]
-    here = [each for each in devices if is_accessible_from_node(node, each[2])]
+    devices, held_claims = _current_devices(view), dict[str, Any]()
+    network_attached = [each for each in devices if not each[2].get("nodeName")]
+    accessible = [each for each in devices if is_accessible_from_node(node, each[2])]
     try:
         for other, name in placed:
             for key, claim in _resource_claims_of(view, other):
                 if name == node.metadata.name:
-                    held[key] = claim
-                elif key in own and not all(
+                    held_claims[key] = claim
+                elif key in own_claims and not all(
                     any(
-                        _matching_devices(view, way, attached)
-                        for way in request_alternatives(request)
+                        _matching_devices(view, alternative, network_attached)
+                        for alternative in request_alternatives(request)
                     )
                     for request in device_requests_of(claim)
                 ):
                     return f"its claim {key} is in use on node {name}"
-        wanted: list[set[str]] = []
-        for key, claim in (held | own).items():
+        # One set of candidates for each device needed. Each must be matched to a different device.
+        candidate_sets: list[set[str]] = []
+        for key, claim in (held_claims | own_claims).items():
             for request in device_requests_of(claim) if claim else ():
-                if key in held and len(held) > 1 and len(request_alternatives(request)) > 1:
+                if (
+                    key in held_claims
+                    and len(held_claims) > 1
+                    and len(request_alternatives(request)) > 1
+                ):
                     return None  # the choice depends on the order of the pods
                 options = (
-                    [*wanted, *_device_candidate_sets(view, way, here)]
-                    for way in request_alternatives(request)
+                    [*candidate_sets, *_device_candidate_sets(view, alternative, accessible)]
+                    for alternative in request_alternatives(request)
                 )
                 if (found := next(filter(has_complete_matching, options), None)) is None:
-                    return None if key in held else "the node has too few free devices"
-                wanted = found
+                    return None if key in held_claims else "the node has too few free devices"
+                candidate_sets = found
     except _UndecidedError:
         return None
     return ""
@@ -106,11 +113,14 @@ def _current_devices(view: View) -> list[Device]:
 
 
 def _matching_devices(view: View, request: Any, devices: Sequence[Device]) -> dict[str, Device]:
+    """Return the devices that the request's selectors and class accept, by list position."""
     device_class, found = view.get(CLASS, request["deviceClassName"]), {}
     for number, each in enumerate(devices):
-        said = device_selector_results(request, device_class, *each[:2]) if device_class else {None}
-        if False not in said:
-            if None in said:
+        results = (
+            device_selector_results(request, device_class, *each[:2]) if device_class else {None}
+        )
+        if False not in results:
+            if None in results:
                 raise _UndecidedError
             found[str(number)] = each
     return found
@@ -123,11 +133,12 @@ def _device_candidate_sets(view: View, request: Any, devices: Sequence[Device]) 
         len(suitable) if request.get("allocationMode") == "All" else requested_device_count(request)
     )
     if not 0 < count <= len(suitable):
+        # An empty candidate set can never be matched.
         return [set()]
     exclusive = {
         name
-        for name, (_, device, where) in suitable.items()
-        if where.get("nodeName") and not device.get("allowMultipleAllocations")
+        for name, (_, device, node_selection) in suitable.items()
+        if node_selection.get("nodeName") and not device.get("allowMultipleAllocations")
     }
     shared = count if request.get("adminAccess") else len(suitable) - len(exclusive)
     return [exclusive] * (count - shared)

@@ -38,6 +38,7 @@ _SYSTEM_DEFAULT_SPREAD = (
     TopologySpreadConstraint(HOSTNAME_LABEL, 3, "ScheduleAnyway"),
     TopologySpreadConstraint(ZONE_LABEL, 5, "ScheduleAnyway"),
 )
+"""The scheduler's built-in spread constraints: maxSkew 3 by host, and 5 by zone."""
 
 
 def _normalize_scores(values: Sequence[int]) -> list[int]:
@@ -76,19 +77,20 @@ def _with_default_requests(pod: Pod) -> Pod:
 
 @memoize_recent_calls(256)
 def _spec_with_default_requests(spec: PodSpec) -> PodSpec:
-    least = FrozenMap({"cpu": 100, "memory": 200 * MIB})
+    # Upstream's DefaultMilliCPURequest and DefaultMemoryRequest.
+    defaults = FrozenMap({"cpu": 100, "memory": 200 * MIB})
     if spec.resources is not None and spec.resources.requests:
-        least = FrozenMap(
-            {name: n for name, n in least.items() if name not in effective_requests(spec)}
+        defaults = FrozenMap(
+            {name: n for name, n in defaults.items() if name not in effective_requests(spec)}
         )
 
-    def filled(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+    def with_defaults(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
-            evolve(each, resources=evolve(each.resources, requests=least.update(each.requests)))
+            evolve(each, resources=evolve(each.resources, requests=defaults.update(each.requests)))
             for each in containers
         )
 
-    main, init = filled(spec.containers), filled(spec.init_containers)
+    main, init = with_defaults(spec.containers), with_defaults(spec.init_containers)
     return evolve(spec, containers=main, init_containers=init)
 
 
@@ -99,7 +101,10 @@ def _resource_usage(
     adapt: Callable[[Pod], Pod] = lambda it: it,
 ) -> Iterator[tuple[str, int, int]]:
     """Yield (resource, requested with the pod, allocatable) for the resources that are scored."""
-    pods = (attempt.pod, *(each for each, on in attempt.placed if on == node.metadata.name))
+    pods = (
+        attempt.pod,
+        *(each for each, node_name in attempt.placed if node_name == node.metadata.name),
+    )
     requested = total_requests(map(adapt, pods))
     for name in names:
         is_scored = name in ("cpu", "memory", "ephemeral-storage")
@@ -109,6 +114,10 @@ def _resource_usage(
 
 
 def _interpolate_score_shape(shape: Sequence[tuple[int, int]], percent: int) -> int:
+    """Return the score for a utilization, from RequestedToCapacityRatio's ``shape``.
+
+    Each point is (utilization in percent, score from 0 to 10). The result is scaled to 100.
+    """
     for (left, low), (right, high) in pairwise(shape):
         if left <= percent < right:
             return 10 * low + int(10 * (high - low) * (percent - left) / (right - left))
@@ -120,7 +129,7 @@ def _resource_fit_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
     strategy = attempt.setting("scoring_strategy", "LeastAllocated")
     is_shaped = strategy == "RequestedToCapacityRatio"
 
-    def counted(pod: Pod) -> Pod:
+    def as_scored(pod: Pod) -> Pod:
         if pod is attempt.pod and pod.spec.resources:  # the scorer ignores its pod-level requests
             pod = evolve(pod, spec=evolve(pod.spec, resources=None))
         return _with_default_requests(pod)
@@ -128,7 +137,7 @@ def _resource_fit_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
     def score(node: Node) -> int:
         scores = {
             name: 100 * (total - used if strategy == "LeastAllocated" else used) // total
-            for name, used, total in _resource_usage(attempt, node, list(weights), counted)
+            for name, used, total in _resource_usage(attempt, node, list(weights), as_scored)
         }
         if is_shaped:
             shape = attempt.setting("shape")
@@ -138,6 +147,8 @@ def _resource_fit_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
                 if (n := _interpolate_score_shape(shape, percent))
             }
         mean = sum(n * weights[k] for k, n in scores.items()) / (sum(map(weights.get, scores)) or 1)
+        # RequestedToCapacityRatio rounds to the nearest integer, and the other strategies round
+        # down.
         return int(mean + 0.5 * is_shaped)
 
     return list(map(score, nodes))
@@ -163,19 +174,21 @@ def _image_locality_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) ->
     images = [
         e.image + ("" if ":" in e.image.rpartition("/")[2] else ":latest") for e in containers
     ]
-    least, most = 23 * MIB, 1000 * MIB * len(images)
+    # Upstream's minThreshold, and its maxContainerThreshold for each container.
+    min_size, max_size = 23 * MIB, 1000 * MIB * len(images)
 
     def size(node: Node, image: str) -> int:
         return next((each.size_bytes for each in node.status.images if image in each.names), 0)
 
     def score(node: Node) -> int:
-        every = attempt.nodes.values()
+        all_nodes = attempt.nodes.values()
+        # Each image's size is scaled by the fraction of the nodes that have it.
         total = sum(
-            size(node, image) * sum(bool(size(each, image)) for each in every) // len(every)
+            size(node, image) * sum(bool(size(each, image)) for each in all_nodes) // len(all_nodes)
             for image in images
             if size(node, image)
         )
-        return 100 * (min(max(total, least), most) - least) // (most - least)
+        return 100 * (min(max(total, min_size), max_size) - min_size) // (max_size - min_size)
 
     return list(map(score, nodes))
 
@@ -192,7 +205,7 @@ def _pod_affinity_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
                 if affinity_term_selects(term, owner, target, attempt.namespaces):
                     matched.append((weight, term, attempt.nodes[name]))
     sums = [
-        sum(n for n, term, on in matched if is_same_topology_domain(term, each, on))
+        sum(n for n, term, host in matched if is_same_topology_domain(term, each, host))
         for each in nodes
     ]
     return [100 * (each - min(sums)) // (max(sums) - min(sums) or 1) for each in sums]
@@ -201,16 +214,16 @@ def _pod_affinity_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> l
 def _topology_spread_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     defaults = attempt.setting("default_constraints")
     pod = attempt.with_default_spread(_SYSTEM_DEFAULT_SPREAD if defaults is None else defaults)
-    every = pod.spec.topology_spread_constraints
-    soft = [each for each in every if each.when_unsatisfiable == "ScheduleAnyway"]
+    constraints = pod.spec.topology_spread_constraints
+    soft = [each for each in constraints if each.when_unsatisfiable == "ScheduleAnyway"]
     if not soft:
         return [0] * len(nodes)
     is_system = defaults is None and pod is not attempt.pod
-    needed = set() if is_system else {each.topology_key for each in soft}
+    required_keys = set() if is_system else {each.topology_key for each in soft}
     group = PodGroup(pod.metadata.name, 1, pod.metadata.namespace, pod.metadata.labels, pod.spec)
-    scored = [each for each in nodes if needed <= each.metadata.labels.keys()]
+    scored = [each for each in nodes if required_keys <= each.metadata.labels.keys()]
 
-    def crowding(spread: TopologySpreadConstraint, node: Node) -> float:
+    def raw_score(spread: TopologySpreadConstraint, node: Node) -> float:
         key = spread.topology_key
         if key not in node.metadata.labels:
             return 0
@@ -219,21 +232,24 @@ def _topology_spread_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -
             name
             for name, each in attempt.nodes.items()
             if each.metadata.labels.get(key) == node.metadata.labels[key]
-            and needed <= each.metadata.labels.keys()
+            and required_keys <= each.metadata.labels.keys()
             and is_eligible_for_spread(spread, group, each)
         }
         if key == HOSTNAME_LABEL:
             domains, members = len(scored), {node.metadata.name}
         count = sum(
             counts_for_spread(spread, each.metadata.namespace, each.metadata.labels, group)
-            for each, on in attempt.placed
-            if on in members and is_active(each)
+            for each, node_name in attempt.placed
+            if node_name in members and is_active(each)
         )
+        # Upstream's scoreForCount, with topologyNormalizingWeight.
         return count * log(domains + 2) + spread.max_skew - 1
 
-    raw = {e.metadata.name: round(sum(crowding(spread, e) for spread in soft)) for e in scored}
-    least, most = min(raw.values(), default=0), max(raw.values(), default=0)
-    scores = {k: 100 * (most + least - n) // most if most else 100 for k, n in raw.items()}
+    raw = {e.metadata.name: round(sum(raw_score(spread, e) for spread in soft)) for e in scored}
+    lowest, highest = min(raw.values(), default=0), max(raw.values(), default=0)
+    scores = {
+        k: 100 * (highest + lowest - n) // highest if highest else 100 for k, n in raw.items()
+    }
     return [scores.get(each.metadata.name, 0) for each in nodes]
 
 
@@ -248,6 +264,7 @@ _SCORE_PLUGINS: Mapping[
     "NodeResourcesBalancedAllocation": (1, _balanced_allocation_scores),
     "ImageLocality": (1, _image_locality_scores),
 }
+"""By plugin name: its default weight, and the function that computes its scores."""
 
 
 def weighted_scores(attempt: SchedulingAttempt, names: Sequence[str]) -> dict[str, dict[str, int]]:

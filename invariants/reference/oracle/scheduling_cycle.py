@@ -99,8 +99,8 @@ class SchedulingAttempt:
     @cached_property
     def storage(self) -> StorageObjects | None:
         """The cached claims, volumes and classes, or None if they do not matter."""
-        matters = CLASS in self.view.kinds and self.pod.spec.rest.get("volumes")
-        return evolve(StorageObjects.of(self.view), csi_nodes={}) if matters else None
+        has_volumes = CLASS in self.view.kinds and self.pod.spec.rest.get("volumes")
+        return evolve(StorageObjects.of(self.view), csi_nodes={}) if has_volumes else None
 
     @cached_property
     def csi_nodes(self) -> Mapping[str, Any]:
@@ -154,12 +154,12 @@ class SchedulingAttempt:
         """The pod with the profile's default spread constraints."""
         return self.with_default_spread(self.setting("default_constraints"))
 
-    def _passes(self, node: str, placed: PlacedPods | None) -> Iterator[PlacedPods]:
+    def _neighbour_sets(self, node: str, placed: PlacedPods | None) -> Iterator[PlacedPods]:
         """Yield the pods beside which the pod must fit: without and with the node's nominees."""
         placed = self.placed if placed is None else placed
         yield placed
-        if expected := [each for each in self.nominated if each[1] == node]:
-            yield [*placed, *expected]
+        if nominees := [each for each in self.nominated if each[1] == node]:
+            yield [*placed, *nominees]
 
     def find_conflict(self, name: str, placed: PlacedPods | None = None) -> str | None:
         """Return why the node must be rejected, or None. ``placed`` replaces the other pods."""
@@ -170,12 +170,12 @@ class SchedulingAttempt:
         if not matches_node_affinity({}, terms, node.metadata.labels, name):
             return "node(s) didn't match scheduler-enforced node affinity"
         is_1_20 = self.setting("release") == "1.20"
-        for has_nominees, pods in enumerate(self._passes(name, placed)):
+        for has_nominees, pods in enumerate(self._neighbour_sets(name, placed)):
             why = find_unfit_reason(
                 self.constrained, node, self.nodes, pods, self.namespaces, whole_domains=is_1_20
             ) or find_volume_conflict(self.storage, self.pod, node, pods)
             if not why and self.storage and (csi_node := self.csi_nodes.get(name)):
-                neighbours = (each for each, on in pods if on == name)
+                neighbours = (each for each, node_name in pods if node_name == name)
                 why = find_exceeded_attach_limit(self.storage, csi_node, [self.pod], neighbours)
             if why is not None:
                 return f"{why}, counting the nominated pods" if has_nominees else why
@@ -188,8 +188,8 @@ class SchedulingAttempt:
         is_counted = "ResourceSlice" in self.view.kinds and self.setting("release") != "1.20"
         if not is_counted or not self.has_default_filters:
             return None
-        node, passes = self.nodes[name], self._passes(name, placed)
-        found = (find_device_conflict(self.view, self.pod, node, pods) for pods in passes)
+        node, pod_sets = self.nodes[name], self._neighbour_sets(name, placed)
+        found = (find_device_conflict(self.view, self.pod, node, pods) for pods in pod_sets)
         return next((each for each in found if each != ""), "")
 
     def is_certain(self, name: str, placed: PlacedPods | None = None) -> bool:
@@ -200,11 +200,14 @@ class SchedulingAttempt:
             placed and self.device_conflict(name, placed) != ""
         ):
             return False  # preemption frees no devices
-        node, (*_, pods) = self.nodes[name], self._passes(name, placed)
+        # The last set of pods includes the node's nominees, if it has any.
+        node, (*_, pods) = self.nodes[name], self._neighbour_sets(name, placed)
         if self.setting("release") == "1.20":  # it also rejects an overcommitted node
-            requested = total_requests(each for each, on in pods if on == name)
-            is_over = any(n > node.status.allocatable.get(k, 0) for k, n in requested.items())
-            if is_over or has_empty_spread_selector(self.pod):
+            requested = total_requests(each for each, node_name in pods if node_name == name)
+            is_overcommitted = any(
+                n > node.status.allocatable.get(k, 0) for k, n in requested.items()
+            )
+            if is_overcommitted or has_empty_spread_selector(self.pod):
                 return False
         return not is_volume_fit_uncertain(self.storage, self.pod, node, pods)
 

@@ -85,6 +85,7 @@ class SetSync:
 
 
 SetSyncs = FrozenMap[str, SetSync]
+"""The running sync of each StatefulSet and DaemonSet controller, by process name."""
 
 
 @ghost(
@@ -96,26 +97,26 @@ SetSyncs = FrozenMap[str, SetSync]
 def running_syncs(
     syncs: SetSyncs,
     before: ControlPlane,
-    seen: ReconcileBegan | Answered | ReconcileRan,
+    event: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
 ) -> SetSyncs:
     """The running sync of each StatefulSet and DaemonSet controller, except those of 1.20."""
-    name = seen.process
+    name = event.process
     if not name.startswith(SET_CONTROLLERS):
         return syncs
     sync = syncs.get(name)
-    if isinstance(seen, Answered):
+    if isinstance(event, Answered):
         if sync is None:
             return syncs
-        return syncs.set(name, SetSync(sync.owner, sync.view, sync.memory, (*sync.answers, seen)))
-    if isinstance(seen, ReconcileBegan) and after.config.release != "1.20":
-        kind, view = OWNER_KINDS.get(name.partition("#")[0], ""), seen.view
-        if {kind, REVISION_KIND} <= {*view.kinds} and (owner := view.get(kind, str(seen.key))):
-            return syncs.set(name, SetSync(owner, view, seen.memory))
+        return syncs.set(name, SetSync(sync.owner, sync.view, sync.memory, (*sync.answers, event)))
+    if isinstance(event, ReconcileBegan) and after.config.release != "1.20":
+        kind, view = OWNER_KINDS.get(name.partition("#")[0], ""), event.view
+        if {kind, REVISION_KIND} <= {*view.kinds} and (owner := view.get(kind, str(event.key))):
+            return syncs.set(name, SetSync(owner, view, event.memory))
     return syncs if sync is None else syncs.discard(name)
 
 
-def finished_sync(seen: ReconcileRan, syncs: SetSyncs) -> SetSync | None:
+def finished_set_sync(seen: ReconcileRan, syncs: SetSyncs) -> SetSync | None:
     """Return the sync that just ended, if nothing kept it from doing all its work."""
     sync = syncs.get(seen.process)
     return None if sync is None or sync.failures or is_deleting(sync.owner) else sync
@@ -208,19 +209,19 @@ def current_revision(sync: SetSync) -> ControllerRevision | None:
     return next(named, find_update_revision(sync))
 
 
-def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[DaemonSet]:
+def _daemon_sets_with_freed_name(plane: ControlPlane, event: ApiEvent) -> list[DaemonSet]:
     """Return the DaemonSet that a deleted revision is named after, unless it must be enqueued.
 
     That requires it to control the revision, both in the store and in the controller's cache.
     """
-    owner = plane.object(DaemonSet.kind, seen.key.rpartition("-")[0])
-    if seen.verb != "deleted" or owner is None:
+    owner = plane.object(DaemonSet.kind, event.key.rpartition("-")[0])
+    if event.verb != "deleted" or owner is None:
         return []
     informer = plane.informers.get(REVISION_KIND, FrozenMap()).get(
         ProcessName(DAEMON_SET_CONTROLLER)
     )
-    shown = seen if informer is None else informer.objects.get(seen.key)
-    is_noticed = shown and all(is_controlled_by(each.obj, owner) for each in (seen, shown))
+    cached = event if informer is None else informer.objects.get(event.key)
+    is_noticed = cached and all(is_controlled_by(each.obj, owner) for each in (event, cached))
     return [] if is_noticed else [owner]
 
 
@@ -232,7 +233,10 @@ def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[Da
     of=(ControllerRevision.kind,),
 )
 def unseen_revisions(
-    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
+    uids: frozenset[str],
+    before: ControlPlane,
+    event: ReconcileBegan | ApiEvent,
+    after: ControlPlane,
 ) -> frozenset[str]:
     """The UIDs of the workloads whose last sync did not know all changes to the revisions.
 
@@ -240,22 +244,22 @@ def unseen_revisions(
     deletion of a revision that its cache lacks or shows as an orphan (``deleteHistory``).
     """
     kind = ControllerRevision.kind
-    if isinstance(seen, ApiEvent):
-        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(
+    if isinstance(event, ApiEvent):
+        is_own = event.by.startswith(STATEFUL_SET_CONTROLLER) and not event.by.endswith(
             ABANDONED_WRITER_SUFFIX
         )
-        if seen.kind != kind or is_own:
+        if event.kind != kind or is_own:
             return uids
-        missing = (*after.objects(StatefulSet.kind), *_daemon_sets_with_freed_name(after, seen))
-        return uids.union(each.metadata.uid for each in missing)
-    if uids and seen.process.startswith(DAEMON_SET_CONTROLLER):
-        synced = seen.view.get(DaemonSet, str(seen.key))
+        unaware = (*after.objects(StatefulSet.kind), *_daemon_sets_with_freed_name(after, event))
+        return uids.union(each.metadata.uid for each in unaware)
+    if uids and event.process.startswith(DAEMON_SET_CONTROLLER):
+        synced = event.view.get(DaemonSet, str(event.key))
         return uids if synced is None else uids - {synced.metadata.uid}
-    if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
+    if not event.process.startswith(STATEFUL_SET_CONTROLLER):
         return uids
-    owner = seen.view.get(StatefulSet, str(seen.key))
+    owner = event.view.get(StatefulSet, str(event.key))
     if owner is None:
         return uids
-    if seen.view.list(kind) != before.objects(kind):
+    if event.view.list(kind) != before.objects(kind):
         return uids | {owner.metadata.uid}
     return uids - {owner.metadata.uid} if uids else uids

@@ -68,7 +68,8 @@ def is_binding_on_fresh_state(before: ControlPlane, seen: ApiEvent) -> bool:
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), only=Only(requests=(Bind,)))
 def bound_from_a_stale_snapshot(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A pod is bound by a client, or by a scheduler whose snapshot differs from the store."""
-    return not is_binding_on_fresh_state(before, seen) and (seen.uid,)
+    # Either False, or the UID of the pod to exempt from the invariant.
+    return not is_binding_on_fresh_state(before, event) and (event.uid,)

@@ -63,6 +63,8 @@ class ControllerSync:
 
 
 ControllerSyncs = FrozenMap[str, ControllerSync]
+"""The sync in progress, by process name."""
+
 
 _NO_SYNCS = ControllerSyncs()
 
@@ -76,25 +78,25 @@ _NO_SYNCS = ControllerSyncs()
 def syncs_in_progress(
     syncs: ControllerSyncs,
     before: ControlPlane,
-    seen: ReconcileBegan | Answered | ReconcileRan,
+    event: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
 ) -> ControllerSyncs:
     """The sync in progress, by process."""
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
+    name = event.process
+    if isinstance(event, ReconcileBegan):
         controller = component_name_of(name)
         if controller not in _RECORDED_CONTROLLERS or _RECORDED_CONTROLLERS[controller] not in (
             None,
-            seen.view.kinds,
+            event.view.kinds,
         ):
             return syncs
-        return syncs.set(name, ControllerSync(controller, str(seen.key), seen.view, seen.memory))
+        return syncs.set(name, ControllerSync(controller, str(event.key), event.view, event.memory))
     sync = syncs.get(name)
     if sync is None:
         return syncs
-    if isinstance(seen, ReconcileRan):
+    if isinstance(event, ReconcileRan):
         return _NO_SYNCS if len(syncs) == 1 else syncs.discard(name)
-    answers = (*sync.answers, seen)
+    answers = (*sync.answers, event)
     return syncs.set(
         name, ControllerSync(sync.controller, sync.key, sync.view, sync.memory, answers)
     )

@@ -1,4 +1,8 @@
-"""What a sync of a Deployment or ReplicaSet claimed and requested."""
+"""The requests of a Deployment or ReplicaSet sync.
+
+A sync begins by *claiming* its dependents, as in ``controller_ref_manager.go``: it adopts the
+orphans that it selects, and releases the dependents that it no longer selects.
+"""
 
 from __future__ import annotations
 
@@ -75,9 +79,9 @@ def dependent_claiming_of(sync: ControllerSync) -> DependentClaiming | None:
         return None
     owned = [*filter(is_claimable, selected_dependents(sync.view, owner, kind))]
     updates: dict[str, Any] = {}
-    rest, failure = sync.answers, None
-    while rest and failure is None:
-        answer = rest[0]
+    remaining, failure = sync.answers, None
+    while remaining and failure is None:
+        answer = remaining[0]
         request, live = answer.request, answer.response.obj
         if isinstance(request, Get) and request.kind == owner.kind:
             is_same = answer.response.ok and live.metadata.uid == owner.metadata.uid
@@ -92,9 +96,9 @@ def dependent_claiming_of(sync: ControllerSync) -> DependentClaiming | None:
                 owned.append(live)
         else:
             break
-        rest = rest[1:]
+        remaining = remaining[1:]
     owned.sort(key=lambda obj: (obj.metadata.creation_timestamp, obj.metadata.name))
-    return DependentClaiming(owner, kind, FrozenMap(updates), failure, tuple(owned), rest)
+    return DependentClaiming(owner, kind, FrozenMap(updates), failure, tuple(owned), remaining)
 
 
 def completed_claiming(
@@ -102,5 +106,5 @@ def completed_claiming(
 ) -> tuple[ControllerSync, DependentClaiming] | None:
     """Return the sync that has just ended and its claim, unless that failed or was not made."""
     sync = syncs.get(seen.process)
-    claim = None if sync is None else dependent_claiming_of(sync)
-    return None if sync is None or claim is None or claim.failure else (sync, claim)
+    claiming = None if sync is None else dependent_claiming_of(sync)
+    return None if sync is None or claiming is None or claiming.failure else (sync, claiming)

@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
 )
 from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.policy.disruption_budgets import (
-    find_status_error,
+    find_budget_status_error,
 )
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
@@ -43,28 +43,28 @@ from wavetank.model.semantic_types import ProcessName
     sees=(Asked,),
     by=(DISRUPTION_CONTROLLER,),
 )
-def pdb_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def pdb_status_matches_cache(nothing: None, event: Asked) -> Generator[str, None, None]:
     """The disruption controller writes a budget status that matches the pods in its cache.
 
     The write carries the cached resourceVersion. Without it, the write could undo a concurrent
     eviction.
     """
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not seen.process.startswith(DISRUPTION_CONTROLLER):
+    request = event.request
+    if not isinstance(request, UpdateStatus) or not event.process.startswith(DISRUPTION_CONTROLLER):
         return
-    budget, view = request.obj, seen.view
+    budget, view = request.obj, event.view
     if not isinstance(budget, PodDisruptionBudget):
         return
     if request.resource_version is None:
         yield (
-            f"{seen.sentence()} without a resourceVersion, so it may overwrite a concurrent "
+            f"{event.sentence()} without a resourceVersion, so it may overwrite a concurrent "
             "eviction"
         )
         return
     cached = view.get(PodDisruptionBudget, key_of(budget))
     if cached is not None and request.resource_version != view.resource_version(budget):
         yield (
-            f"{seen.sentence()}: it combines a newer resourceVersion with counts computed from "
+            f"{event.sentence()}: it combines a newer resourceVersion with counts computed from "
             "the older cached version"
         )
         return
@@ -73,8 +73,8 @@ def pdb_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None,
     is_fail_safe = _is_fail_safe_status(budget, cached)
     if is_fail_safe and not isinstance(budget.spec.min_available, int):
         return  # if the expected number of pods is unknown, no disruption is allowed
-    if wrong := _find_sync_error(budget, cached, view):
-        yield f"{seen.sentence()}: {wrong}"
+    if error := _find_sync_error(budget, cached, view):
+        yield f"{event.sentence()}: {error}"
 
 
 def _is_fail_safe_status(budget: PodDisruptionBudget, cached: PodDisruptionBudget) -> bool:
@@ -88,9 +88,9 @@ def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, v
     pods = pods_covered_by(budget, view.list(Pod, budget.metadata.namespace))
     remaining = {pod.metadata.name for pod in pods if not is_deleting(pod)}
     pending = {
-        name: at
-        for name, at in evicted.items()
-        if name in remaining and view.now - at < DELETION_TIMEOUT
+        name: evicted_at
+        for name, evicted_at in evicted.items()
+        if name in remaining and view.now - evicted_at < DELETION_TIMEOUT
     }
     if dict(status.disrupted_pods) != pending:
         return (
@@ -105,7 +105,7 @@ def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, v
         return (
             f"expectedPods={status.expected_pods}, but it covers {format_count(len(pods), 'pod')}"
         )
-    return find_status_error(budget, pods, view.now, evicted)
+    return find_budget_status_error(budget, pods, view.now, evicted)
 
 
 ScaleReads = tuple[tuple[str, int, str, int | None], ...]
@@ -116,26 +116,27 @@ SyncReadsByProcess = FrozenMap[str, tuple[View, ScaleReads]]
 """The view and the reads of each process's current sync, until it writes or a read fails."""
 
 
-def _workload_sizes(
-    budget: PodDisruptionBudget, view: View, read: ScaleReads
+def _workload_replica_counts(
+    budget: PodDisruptionBudget, view: View, reads: ScaleReads
 ) -> dict[str, int | None] | None:
     """Return each workload's replica count (None if unknown), or None if two reads disagreed."""
     namespace = budget.metadata.namespace
-    sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, namespace)}
+    replica_sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, namespace)}
     sizes: dict[str, int | None] = {}
     for owner in filter(
         None, map(controller_of, pods_covered_by(budget, view.list(Pod, namespace)))
     ):
-        rs = sets.get(owner.uid)
+        rs = replica_sets.get(owner.uid)
         top_owner = owner if rs is None else controller_of(rs)
         if rs is not None and (top_owner is None or top_owner.kind != "Deployment"):
             sizes[owner.uid] = rs.spec.replicas
         elif top_owner is not None:
             name = f"{top_owner.kind} {namespace}/{top_owner.name}"
-            answers = {each[1:] for each in read if each[0] == name}
+            answers = {each[1:] for each in reads if each[0] == name}
             if len(answers) > 1:
                 return None
             code, uid, size = answers.pop() if answers else (0, "", None)
+            # The Deployment is gone or was recreated, so the ReplicaSet's own count applies.
             if rs is not None and code in (200, 404) and uid != top_owner.uid:
                 sizes[owner.uid] = rs.spec.replicas
             else:
@@ -143,11 +144,11 @@ def _workload_sizes(
     return sizes
 
 
-def _find_scale_error(budget: PodDisruptionBudget, view: View, read: ScaleReads) -> str:
+def _find_scale_error(budget: PodDisruptionBudget, view: View, reads: ScaleReads) -> str:
     """Return what is wrong with the status that a sync leaves, given what it read, or ""."""
     spec, status = budget.spec, budget.status
     is_scaled = isinstance(spec.min_available, str) or spec.max_unavailable is not None
-    sizes = _workload_sizes(budget, view, read) if is_scaled else {}
+    sizes = _workload_replica_counts(budget, view, reads) if is_scaled else {}
     cached = view.get(PodDisruptionBudget, key_of(budget))
     if sizes is None or cached is None:
         return ""
@@ -155,11 +156,11 @@ def _find_scale_error(budget: PodDisruptionBudget, view: View, read: ScaleReads)
         allowed = status.disruptions_allowed
         why = "expected 0, because the replica count of a workload is unknown"
         return f"disruptionsAllowed={allowed}; {why}" if allowed else ""
-    wanted = sum(size or 0 for size in sizes.values())
-    if not isinstance(spec.min_available, int) and status.expected_pods != wanted:
+    expected = sum(size or 0 for size in sizes.values())
+    if not isinstance(spec.min_available, int) and status.expected_pods != expected:
         return (
             f"expectedPods={status.expected_pods}, but its workloads specify "
-            f"{format_count(wanted, 'replica')}"
+            f"{format_count(expected, 'replica')}"
         )
     return _find_sync_error(budget, cached, view)
 
@@ -172,55 +173,59 @@ def _find_scale_error(budget: PodDisruptionBudget, view: View, read: ScaleReads)
     by=(DISRUPTION_CONTROLLER,),
 )
 def pdb_expected_pods_sums_desired_replicas(
-    syncs: SyncReadsByProcess, seen: ReconcileBegan | Asked | Answered | ReconcileRan
+    syncs: SyncReadsByProcess, event: ReconcileBegan | Asked | Answered | ReconcileRan
 ) -> Generator[str, None, SyncReadsByProcess]:
     """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
 
     If that sum is unknown, the budget allows no disruption. A sync omits its write only if the
     status is correct already.
     """
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
-        return syncs.set(name, (seen.view, ()))
+    name = event.process
+    if isinstance(event, ReconcileBegan):
+        return syncs.set(name, (event.view, ()))
     if name not in syncs:
         return syncs
-    view, read = syncs[name]
-    if isinstance(seen, Answered):
-        request, response = seen.request, seen.response
+    view, reads = syncs[name]
+    if isinstance(event, Answered):
+        request, response = event.request, event.response
         if not isinstance(request, Get):
             return syncs
         found = response.obj if response.ok else None
         size = getattr(getattr(found, "spec", None), "replicas", None)
         uid = "" if found is None else found.metadata.uid
         answer = f"{request.kind} {request.key}", response.code, uid, size
-        return syncs.set(name, (view, (*read, answer)))
-    if isinstance(seen, Asked):
-        budget, verb = getattr(seen.request, "obj", None), " with"
+        return syncs.set(name, (view, (*reads, answer)))
+    if isinstance(event, Asked):
+        budget, connective = getattr(event.request, "obj", None), " with"
         if not isinstance(budget, PodDisruptionBudget):
             return syncs
     else:
-        has_failed = any(each[1] not in (200, 404) for each in read)
-        budget = None if has_failed else view.get(PodDisruptionBudget, str(seen.key))
-        verb = ", and leaves"
-    if budget is not None and (wrong := _find_scale_error(budget, view, read)):
-        yield f"{seen.sentence()}{verb} {wrong}"
+        has_failed = any(each[1] not in (200, 404) for each in reads)
+        budget = None if has_failed else view.get(PodDisruptionBudget, str(event.key))
+        connective = ", and leaves"
+    if budget is not None and (error := _find_scale_error(budget, view, reads)):
+        yield f"{event.sentence()}{connective} {error}"
     return syncs.discard(name)
 
 
 @trigger("kube", sees=(ReconcileBegan,), by=(DISRUPTION_CONTROLLER,))
 def evicted_pod_is_not_cached(
-    before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+    before: ControlPlane, event: ReconcileBegan, after: ControlPlane
 ) -> TriggerResult:
     """A sync starts whose cache lacks the pod of a disruptedPods entry among the budget's pods."""
-    if not seen.process.startswith(DISRUPTION_CONTROLLER):
+    if not event.process.startswith(DISRUPTION_CONTROLLER):
         return False
-    budget = seen.view.get(PodDisruptionBudget, str(seen.key))
+    budget = event.view.get(PodDisruptionBudget, str(event.key))
     if budget is None or not budget.status.disrupted_pods:
         return False
-    pods = pods_covered_by(budget, seen.view.list(Pod, budget.metadata.namespace))
+    pods = pods_covered_by(budget, event.view.list(Pod, budget.metadata.namespace))
     cached = {pod.metadata.name for pod in pods if not is_deleting(pod)}
     entries = budget.status.disrupted_pods.items()
-    return [(budget.metadata.uid, name, at) for name, at in entries if name not in cached]
+    return [
+        (budget.metadata.uid, name, evicted_at)
+        for name, evicted_at in entries
+        if name not in cached
+    ]
 
 
 @transition(
@@ -236,28 +241,37 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    paid: frozenset[str],
+    charged_pods: frozenset[str],
 ) -> Iterator[str]:
     """An evicted pod stays in disruptedPods until it is terminating or two minutes have passed.
 
     The controller keeps only the entries of pods that the budget selects in its cache. An entry is
     exempt if that cache lacks the pod, or shows earlier labels or a terminating predecessor.
     """
-    for seen in observed:
-        if seen.kind != PodDisruptionBudget.kind or seen.verb != "updated":
+    for event in observed:
+        if event.kind != PodDisruptionBudget.kind or event.verb != "updated":
             continue
-        kept, writer = seen.obj.status.disrupted_pods, after.processes.get(ProcessName(seen.by))
-        now = seen.at + (0 if writer is None else writer.skew)
-        for name, at in seen.before.status.disrupted_pods.items():
-            pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
-            if name in kept or pod is None or is_deleting(pod) or now - at >= DELETION_TIMEOUT:
+        kept, writer = event.obj.status.disrupted_pods, after.processes.get(ProcessName(event.by))
+        now = event.at + (0 if writer is None else writer.skew)
+        for name, evicted_at in event.before.status.disrupted_pods.items():
+            pod = after.object(Pod.kind, f"{event.obj.metadata.namespace}/{name}")
+            if (
+                name in kept
+                or pod is None
+                or is_deleting(pod)
+                or now - evicted_at >= DELETION_TIMEOUT
+            ):
                 continue
-            is_selected = selector_matches(seen.obj.spec.selector, pod.metadata.labels)
-            if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
+            is_selected = selector_matches(event.obj.spec.selector, pod.metadata.labels)
+            if (
+                is_selected
+                and key_of(pod) in charged_pods
+                and pod.metadata.creation_timestamp <= evicted_at
+            ):
                 yield with_subject(
-                    (seen.uid, name, at),
-                    f"{seen.sentence()}: pod {name} was dropped from disruptedPods only "
-                    f"{now - at} s after its eviction, although it is not terminating yet",
+                    (event.uid, name, evicted_at),
+                    f"{event.sentence()}: pod {name} was dropped from disruptedPods only "
+                    f"{now - evicted_at} s after its eviction, although it is not terminating yet",
                 )
 
 
@@ -269,31 +283,32 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
     by=(DISRUPTION_CONTROLLER,),
 )
 def pdb_resyncs_when_disrupted_pod_entry_expires(
-    due: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+    due: FrozenMap[str, int], event: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """The controller syncs a budget again when an entry in disruptedPods expires.
 
     No event reports a deletion that never happens. Only budgets with an integer minAvailable are
     checked, because their status can always be computed.
     """
-    name = seen.process
-    if isinstance(seen, ReconcileBegan):
-        budget = seen.view.get(PodDisruptionBudget, str(seen.key))
+    # The monitor's state is, by process, the seconds until the synced budget's next entry expires.
+    name = event.process
+    if isinstance(event, ReconcileBegan):
+        budget = event.view.get(PodDisruptionBudget, str(event.key))
         if budget and budget.status.disrupted_pods and isinstance(budget.spec.min_available, int):
             evicted = budget.status.disrupted_pods
-            left = (
-                evicted[pod.metadata.name] + DELETION_TIMEOUT - seen.view.now
-                for pod in pods_covered_by(budget, seen.view.list(Pod))
+            times_left = (
+                evicted[pod.metadata.name] + DELETION_TIMEOUT - event.view.now
+                for pod in pods_covered_by(budget, event.view.list(Pod))
                 if pod.metadata.name in evicted and not is_deleting(pod)
             )
-            if soonest := min((each for each in left if each > 0), default=0):
+            if soonest := min((each for each in times_left if each > 0), default=0):
                 return due.set(name, soonest)
-    elif isinstance(seen, Answered):
-        if seen.response.ok:
+    elif isinstance(event, Answered):
+        if event.response.ok:
             return due
-    elif name in due and (seen.requeue_after is None or seen.requeue_after > due[name]):
+    elif name in due and (event.requeue_after is None or event.requeue_after > due[name]):
         yield (
-            f"{seen.sentence()}, but does not requeue the PodDisruptionBudget for when a "
+            f"{event.sentence()}, but does not requeue the PodDisruptionBudget for when a "
             f"disruptedPods entry expires in {due[name]} s"
         )
     return due.discard(name) if name in due else due

@@ -38,20 +38,20 @@ def _is_healthy(pod: Pod | None) -> bool:
     return pod is not None and is_ready(pod) and not is_deleting(pod)
 
 
-def _evicts_healthy_pod(seen: ApiEvent) -> bool:
+def _evicts_healthy_pod(event: ApiEvent) -> bool:
     """Return whether this write to a pod evicts it while it is running and healthy."""
-    pod = seen.before
-    return isinstance(seen.request, Evict) and _is_healthy(pod) and pod.status.phase == "Running"
+    pod = event.before
+    return isinstance(event.request, Evict) and _is_healthy(pod) and pod.status.phase == "Running"
 
 
 def _healthy_pod_evictions(
     plane: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[tuple[ApiEvent, PodDisruptionBudget]]:
     """Yield each write that evicts a healthy pod, with each budget that selects the pod."""
-    for seen in filter(_evicts_healthy_pod, observed):
+    for event in filter(_evicts_healthy_pod, observed):
         for budget in plane.objects(PodDisruptionBudget.kind):
-            if pods_covered_by(budget, (seen.before,)):
-                yield seen, budget
+            if pods_covered_by(budget, (event.before,)):
+                yield event, budget
 
 
 def _budget_relevant_fields(pod: Pod | None) -> object:
@@ -64,32 +64,32 @@ def _evictions_in_flight(before: ControlPlane, after: ControlPlane) -> set[str]:
     return {each.key for each in requests if isinstance(each, Evict)}
 
 
-def _is_user_budget_edit(seen: ApiEvent) -> bool:
+def _is_user_budget_edit(event: ApiEvent) -> bool:
     """Return whether a user creates a budget, or changes its spec or status."""
-    if isinstance(seen.request, Evict) or seen.by.startswith(DISRUPTION_CONTROLLER):
+    if isinstance(event.request, Evict) or event.by.startswith(DISRUPTION_CONTROLLER):
         return False
-    was, now = seen.before, seen.obj
-    return was is None or (was.spec, was.status) != (now.spec, now.status)
+    old, new = event.before, event.obj
+    return old is None or (old.spec, old.status) != (new.spec, new.status)
 
 
-def _uncounted_evictions(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> list[str]:
+def _uncounted_evictions(before: ControlPlane, event: ApiEvent, after: ControlPlane) -> list[str]:
     """Return the pods whose eviction is in flight, and may go uncounted after this write."""
-    if isinstance(seen.request, Evict) or not (keys := _evictions_in_flight(before, after)):
+    if isinstance(event.request, Evict) or not (keys := _evictions_in_flight(before, after)):
         return []
-    if seen.kind == Pod.kind:
-        is_changed = seen.key in keys and _budget_relevant_fields(
-            seen.before
-        ) != _budget_relevant_fields(seen.obj)
-        return [seen.key] if is_changed else []
-    view = cache_view_of_writer(before, seen)
-    if _is_user_budget_edit(seen) or view is None or was_fault_injected(after, "skew clock"):
+    if event.kind == Pod.kind:
+        is_changed = event.key in keys and _budget_relevant_fields(
+            event.before
+        ) != _budget_relevant_fields(event.obj)
+        return [event.key] if is_changed else []
+    view = cache_view_of_writer(before, event)
+    if _is_user_budget_edit(event) or view is None or was_fault_injected(after, "skew clock"):
         return sorted(keys)
     return [
         key
-        for name, since in seen.before.status.disrupted_pods.items()
-        if (key := f"{seen.obj.metadata.namespace}/{name}") in keys
+        for name, since in event.before.status.disrupted_pods.items()
+        if (key := f"{event.obj.metadata.namespace}/{name}") in keys
         and (
-            seen.at - since >= DELETION_TIMEOUT
+            event.at - since >= DELETION_TIMEOUT
             or _budget_relevant_fields(view.get(Pod, key))
             != _budget_relevant_fields(before.object(Pod.kind, key))
         )
@@ -98,12 +98,12 @@ def _uncounted_evictions(before: ControlPlane, seen: ApiEvent, after: ControlPla
 
 @trigger("kube", sees=(ApiEvent,), of=POD_AND_BUDGET_KINDS)
 def eviction_raced_with_pod_or_pdb_change(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """During an eviction, its disruptedPods entry expires, its pod or budget changes, or the
     disruption controller has a stale copy of the pod.
     """
-    return _uncounted_evictions(before, seen, after) or False
+    return _uncounted_evictions(before, event, after) or False
 
 
 @transition(
@@ -111,6 +111,7 @@ def eviction_raced_with_pod_or_pdb_change(
     source="disruption.go: DeletionTimeout",
     sees=(ApiEvent,),
     of=(Pod.kind,),
+    # Anomaly F2: a budget stops counting a slow eviction after two minutes, and allows another.
     anomaly="F2",
     unless=eviction_raced_with_pod_or_pdb_change,
 )
@@ -120,12 +121,12 @@ def pdb_counts_in_flight_evictions(
     """A disruption that an eviction has used is not granted again while that eviction is in
     flight.
     """
-    for seen, budget in _healthy_pod_evictions(after, observed):
+    for event, budget in _healthy_pod_evictions(after, observed):
         status = budget.status
-        if status.disruptions_allowed and seen.obj.metadata.name not in status.disrupted_pods:
+        if status.disruptions_allowed and event.obj.metadata.name not in status.disrupted_pods:
             yield with_subject(
-                seen.key,
-                f"pod {seen.key} was evicted, but PodDisruptionBudget {key_of(budget)} no "
+                event.key,
+                f"pod {event.key} was evicted, but PodDisruptionBudget {key_of(budget)} no "
                 "longer counts that eviction and allows another "
                 f"(disruptionsAllowed={status.disruptions_allowed})",
             )
@@ -140,34 +141,34 @@ def _initially_overstated_namespaces(plane: ControlPlane) -> Iterator[str]:
             yield budget.metadata.namespace
 
 
-def _loses_a_healthy_pod(seen: ApiEvent) -> bool:
+def _loses_a_healthy_pod(event: ApiEvent) -> bool:
     """Return whether a healthy pod fails, is deleted or is relabelled, at no cost to a budget."""
-    was, now = seen.before, seen.obj
-    if not _is_healthy(was) or _evicts_healthy_pod(seen):
+    old, new = event.before, event.obj
+    if not _is_healthy(old) or _evicts_healthy_pod(event):
         return False
-    is_relabelled = was.metadata.labels != now.metadata.labels
-    return seen.verb == "deleted" or is_relabelled or not _is_healthy(now)
+    is_relabelled = old.metadata.labels != new.metadata.labels
+    return event.verb == "deleted" or is_relabelled or not _is_healthy(new)
 
 
-def _overstates_a_budget(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> bool:
+def _overstates_a_budget(before: ControlPlane, event: ApiEvent, after: ControlPlane) -> bool:
     """Return whether a write to a budget may allow more evictions than the stored pods permit."""
-    if isinstance(seen.request, Evict) or seen.before is None:
+    if isinstance(event.request, Evict) or event.before is None:
         return False
-    was, now = seen.before.status, seen.obj.status
-    if not seen.by.startswith(DISRUPTION_CONTROLLER):
-        return bool(was != now)
-    view = cache_view_of_writer(before, seen)
+    old, new = event.before.status, event.obj.status
+    if not event.by.startswith(DISRUPTION_CONTROLLER):
+        return bool(old != new)
+    view = cache_view_of_writer(before, event)
     if view is None:
         return True
-    if now.desired_healthy > was.desired_healthy and _evictions_in_flight(before, after):
+    if new.desired_healthy > old.desired_healthy and _evictions_in_flight(before, after):
         return True
-    stored = pods_covered_by(seen.obj, after.objects(Pod.kind))
+    stored = pods_covered_by(event.obj, after.objects(Pod.kind))
     healthy = {pod.metadata.uid for pod in stored if _is_healthy(pod)}
     return any(
         _is_healthy(pod)
         and pod.metadata.uid not in healthy
-        and pod.metadata.name not in now.disrupted_pods
-        for pod in pods_covered_by(seen.obj, view.list(Pod))
+        and pod.metadata.name not in new.disrupted_pods
+        for pod in pods_covered_by(event.obj, view.list(Pod))
     )
 
 
@@ -175,20 +176,20 @@ def _overstates_a_budget(before: ControlPlane, seen: ApiEvent, after: ControlPla
     "kube", sees=(ApiEvent,), of=POD_AND_BUDGET_KINDS, initially=_initially_overstated_namespaces
 )
 def pdb_status_became_stale(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
     """A healthy pod is lost without an eviction, a budget's status counts a lost pod, or an
     eviction in flight is overtaken.
     """
-    if seen.kind == Pod.kind:
-        is_stale = _loses_a_healthy_pod(seen) and any(
-            pods_covered_by(each, (seen.before,))
+    if event.kind == Pod.kind:
+        is_stale = _loses_a_healthy_pod(event) and any(
+            pods_covered_by(each, (event.before,))
             for each in after.objects(PodDisruptionBudget.kind)
         )
     else:
-        is_stale = _overstates_a_budget(before, seen, after)
-    is_stale = is_stale or bool(_uncounted_evictions(before, seen, after))
-    return is_stale and (seen.obj.metadata.namespace,)
+        is_stale = _overstates_a_budget(before, event, after)
+    is_stale = is_stale or bool(_uncounted_evictions(before, event, after))
+    return is_stale and (event.obj.metadata.namespace,)
 
 
 @transition(
@@ -196,6 +197,7 @@ def pdb_status_became_stale(
     source="kubernetes/kubernetes issue 105326",
     sees=(ApiEvent,),
     of=(Pod.kind,),
+    # Anomaly F4: a stale status does not show that a pod has failed, so a healthy one is evicted.
     anomaly="F4",
     unless=pdb_status_became_stale,
 )
@@ -203,12 +205,12 @@ def eviction_leaves_pdb_minimum_ready(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """After an eviction, at least as many pods are ready as the PodDisruptionBudget requires."""
-    for seen, budget in _healthy_pod_evictions(after, observed):
-        left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
-        least = desired_healthy(budget, budget.status.expected_pods)
-        if left < least:
+    for event, budget in _healthy_pod_evictions(after, observed):
+        healthy = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, event.at)
+        required = desired_healthy(budget, budget.status.expected_pods)
+        if healthy < required:
             yield with_subject(
                 budget.metadata.namespace,
-                f"the eviction of pod {seen.key} leaves {format_count(left, 'ready pod')}, "
-                f"but PodDisruptionBudget {key_of(budget)} requires {least}",
+                f"the eviction of pod {event.key} leaves {format_count(healthy, 'ready pod')}, "
+                f"but PodDisruptionBudget {key_of(budget)} requires {required}",
             )

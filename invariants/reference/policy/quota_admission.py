@@ -44,6 +44,7 @@ from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
 ChargesByQuota = FrozenMap[str, tuple[FrozenMap[str, int], ...]]
+"""By quota key, the amounts that each write to the quota has charged for one request."""
 
 
 def _can_check_admission(plane: ControlPlane) -> bool:
@@ -97,30 +98,35 @@ def _quota_spec_and_hard(quota: Any) -> Any:
     return quota and (quota.spec, quota.status.rest.get("hard"))
 
 
-def _charged_amounts(seen: ApiEvent) -> FrozenMap[str, int]:
-    was, now = quota_amounts(seen.before, "used"), quota_amounts(seen.obj, "used")
-    changes = {name: now.get(name, 0) - was.get(name, 0) for name in was | now}
+def _charged_amounts(event: ApiEvent) -> FrozenMap[str, int]:
+    old, new = quota_amounts(event.before, "used"), quota_amounts(event.obj, "used")
+    changes = {name: new.get(name, 0) - old.get(name, 0) for name in old | new}
     return FrozenMap({name: n for name, n in changes.items() if n})
 
 
 def _find_charge_errors(
-    plane: ControlPlane, admission: PendingAdmission, seen: ApiEvent
+    plane: ControlPlane, admission: PendingAdmission, event: ApiEvent
 ) -> Iterator[str]:
-    if seen.verb == "deleted" or _revision_of_target(plane, admission.request) != admission.base:
+    """Yield where a request's charges differ from the usage that its write adds.
+
+    Also report a new object that omits a resource which a quota requires.
+    """
+    if event.verb == "deleted" or _revision_of_target(plane, admission.request) != admission.base:
         return
     for key, charges in admission.charges.items():
         quota = plane.object(ResourceQuota.kind, key)
         if quota is None:
             continue
-        increase = usage_increase(quota, seen.before, seen.obj)
+        increase = usage_increase(quota, event.before, event.obj)
         if [dict(each) for each in charges] != ([increase] if increase else []):
             yield (
-                f"{seen.sentence()}: it adds {increase or 'nothing'} to the usage of ResourceQuota "
+                f"{event.sentence()}: it adds {increase or 'nothing'} "
+                f"to the usage of ResourceQuota "
                 f"{key}, but was charged {[dict(each) for each in charges] or 'nothing'}"
             )
-        if seen.verb == "created" and (missing := unspecified_resources(quota, seen.obj)):
+        if event.verb == "created" and (missing := unspecified_resources(quota, event.obj)):
             yield (
-                f"{seen.sentence()}, although ResourceQuota {key} requires every container to "
+                f"{event.sentence()}, although ResourceQuota {key} requires every container to "
                 f"specify {', '.join(missing)}"
             )
 
@@ -132,37 +138,39 @@ def _find_charge_errors(
     needs=runs_controllers(QUOTA_CONTROLLER),
 )
 def quota_admissions(
-    state: AdmissionTracker, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    state: AdmissionTracker, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> AdmissionTracker:
     """The charges of the requests in flight, which are compared with their object's write."""
     if not _can_check_admission(after):
         return state
-    request, is_quota = seen.request, seen.kind == ResourceQuota.kind
+    request, is_quota = event.request, event.kind == ResourceQuota.kind
     is_write = isinstance(request, Create | Update | Patch)
     is_charged = is_write and getattr(request, "subresource", "") in ("", "resize")
     kind = request_target(request)[0] if is_charged else ""  # type: ignore[arg-type]
     if kind not in OBJECT_COUNT_ENTRIES:
-        is_new = is_quota and (
-            seen.verb != "updated"
-            or _quota_spec_and_hard(seen.before) != _quota_spec_and_hard(seen.obj)
+        limits_changed = is_quota and (
+            event.verb != "updated"
+            or _quota_spec_and_hard(event.before) != _quota_spec_and_hard(event.obj)
         )
-        if not is_new:
+        if not limits_changed:
             return state
         return AdmissionTracker(
-            tuple(evolve(a, charges=a.charges.discard(seen.key)) for a in state.pending)
+            tuple(evolve(a, charges=a.charges.discard(event.key)) for a in state.pending)
         )
-    if not is_quota and seen.kind != kind:
+    if not is_quota and event.kind != kind:
         return state
-    own = next((a for a in state.pending if a.request is request), None) or _new_admission(
+    admission = next((a for a in state.pending if a.request is request), None) or _new_admission(
         before, request
     )
-    others = tuple(a for a in state.pending if a is not own and is_in_flight(after, a.request))
+    others = tuple(
+        a for a in state.pending if a is not admission and is_in_flight(after, a.request)
+    )
     if not is_quota:
-        return AdmissionTracker(others, tuple(_find_charge_errors(before, own, seen)))
-    if seen.key in own.charges:
-        charges = (*own.charges[seen.key], _charged_amounts(seen))
-        own = evolve(own, charges=own.charges.set(seen.key, charges))
-    return AdmissionTracker((*others, own))
+        return AdmissionTracker(others, tuple(_find_charge_errors(before, admission, event)))
+    if event.key in admission.charges:
+        charges = (*admission.charges[event.key], _charged_amounts(event))
+        admission = evolve(admission, charges=admission.charges.set(event.key, charges))
+    return AdmissionTracker((*others, admission))
 
 
 @always(
@@ -187,12 +195,17 @@ _DEFAULTING_KINDS = ("LimitRange", "RuntimeClass", "StorageClass", "MutatingWebh
 def _may_admission_change_usage(plane: ControlPlane, obj: Any) -> bool:
     """Return whether admission or defaulting may change what the object uses, or its scopes."""
     has_default = any(each.global_default for each in plane.objects("PriorityClass"))
-    totals = obj.spec.resources if obj.kind == "Pod" else None
-    lacks_totals = totals is not None and not {*totals.limits} <= {*totals.requests}
+    pod_level = obj.spec.resources if obj.kind == "Pod" else None
+    lacks_totals = pod_level is not None and not {*pod_level.limits} <= {*pod_level.requests}
     return has_default or lacks_totals or any(map(plane.objects, _DEFAULTING_KINDS))
 
 
-def _lacks_required_resources(quota: ResourceQuota, old: Any, new: Any) -> bool:
+def _may_quota_deny(quota: ResourceQuota, old: Any, new: Any) -> bool:
+    """Return whether the quota has a reason to deny the write from ``old`` to ``new``.
+
+    Its usage is unknown, the write would exceed it, or the object omits a resource that it
+    requires.
+    """
     if not is_in_scope(quota, new):
         return False
     hard, used = quota_amounts(quota, "hard"), quota_amounts(quota, "used")
@@ -220,8 +233,8 @@ def quota_denies_only_requests_over_limit(
     It also denies one that omits a required resource, or while the quota's usage is unknown. A
     request that adds nothing is admitted even if the quota is already exceeded.
     """
-    for seen in observed:
-        request, response = seen.request, seen.response
+    for event in observed:
+        request, response = event.request, event.response
         if (
             response.code != 403
             or " quota: " not in response.message
@@ -238,9 +251,9 @@ def quota_denies_only_requests_over_limit(
             obj = evolve(obj, status=PodStatus() if old is None else old.status)
         quotas = before.objects(ResourceQuota.kind)
         if not _may_admission_change_usage(before, obj) and not any(
-            _lacks_required_resources(q, old, obj) for q in quotas
+            _may_quota_deny(q, old, obj) for q in quotas
         ):
-            yield f"{seen.sentence()}, although it fits every quota ({response.message})"
+            yield f"{event.sentence()}, although it fits every quota ({response.message})"
 
 
 MAX_QUOTA_ATTEMPTS = 4
@@ -262,6 +275,6 @@ def quota_admission_retries_conflicts(
     writes: WriteCountsByRequest,
 ) -> Iterator[str]:
     """Quota admission reports a conflict only after it has lost four races for a ResourceQuota."""
-    for seen, races in unconditional_conflicts(observed, writes):
+    for event, races in unconditional_conflicts(observed, writes):
         if 0 < races < MAX_QUOTA_ATTEMPTS:
-            yield f"{seen.sentence()} after only {format_count(races, 'concurrent quota write')}"
+            yield f"{event.sentence()} after only {format_count(races, 'concurrent quota write')}"

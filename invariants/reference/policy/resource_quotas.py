@@ -33,18 +33,18 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(QUOTA_CONTROLLER,),
 )
-def quota_status_matches_cache(nothing: None, seen: Asked) -> Iterator[str]:
+def quota_status_matches_cache(nothing: None, event: Asked) -> Iterator[str]:
     """The quota controller writes the usage of the objects in its cache.
 
     The write carries the cached resourceVersion. Without it, it could undo a concurrent charge.
     """
-    request, view = seen.request, seen.view
+    request, view = event.request, event.view
     if isinstance(request, UpdateStatus) and isinstance(request.obj, ResourceQuota):
         if request.resource_version != view.resource_version(request.obj):
-            yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
+            yield f"{event.sentence()} without the resourceVersion that its counts are based on"
         namespace = request.obj.metadata.namespace
         errors = find_quota_status_errors(request.obj, lambda kind: view.list(kind, namespace))
-        yield from (f"{seen.sentence()}: {why}" for why in errors)
+        yield from (f"{event.sentence()}: {why}" for why in errors)
 
 
 def _actual_resources(pod: Pod) -> list[object]:
@@ -68,6 +68,7 @@ def _needs_recalculation(quota: ResourceQuota, event: WatchEvent) -> bool:
         )
     else:
         is_watched = event.kind == Service.kind and old.spec.type != obj.spec.type
+    # With the arguments reversed, an increase is usage that the event frees.
     return is_watched and bool(usage_increase(quota, obj, old))
 
 
@@ -85,11 +86,11 @@ def quota_enqueued_on_spec_change_or_freed_usage(
     It is freed by a deletion, by a pod that ends, leaves its scope or reports smaller containers,
     and by a Service's new type.
     """
-    for seen in observed:
-        queue = after.processes[seen.process].queue
-        for key, each in after.informers[ResourceQuota.kind][seen.process].objects.items():
-            if key not in queue and any(_needs_recalculation(each.obj, e) for e in seen.events):
-                yield f"{seen.sentence()}, but does not enqueue ResourceQuota {key}"
+    for event in observed:
+        queue = after.processes[event.process].queue
+        for key, cached in after.informers[ResourceQuota.kind][event.process].objects.items():
+            if key not in queue and any(_needs_recalculation(cached.obj, e) for e in event.events):
+                yield f"{event.sentence()}, but does not enqueue ResourceQuota {key}"
 
 
 @transition(
@@ -105,15 +106,15 @@ def quota_pod_count_increments_within_limit(
 
     The model charges each request on its own. An API server may charge a batch in one write.
     """
-    for seen in observed:
-        is_pod = isinstance(seen.request, Create) and seen.request.obj.kind == "Pod"
-        if seen.kind == "ResourceQuota" and is_pod:
+    for event in observed:
+        is_pod = isinstance(event.request, Create) and event.request.obj.kind == "Pod"
+        if event.kind == "ResourceQuota" and is_pod:
             old, new, hard = (
                 str((each.status.rest.get(part) or {}).get("pods"))
-                for each, part in ((seen.before, "used"), (seen.obj, "used"), (seen.obj, "hard"))
+                for each, part in ((event.before, "used"), (event.obj, "used"), (event.obj, "hard"))
             )
             if (old + new + hard).isdecimal() and not int(old) + 1 == int(new) <= int(hard):
                 yield (
-                    f"{seen.sentence()}: admitting one pod changed used.pods from {old} to {new}; "
+                    f"{event.sentence()}: admitting one pod changed used.pods from {old} to {new}; "
                     f"it must rise by exactly 1 and stay within hard.pods={hard}"
                 )

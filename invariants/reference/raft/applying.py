@@ -38,25 +38,28 @@ def raft_ready_delivers_all_committed_entries(member_id: MemberId, member: Membe
     if memory is None or memory.node.unstable.snapshot is not None:
         return
     node, limit = memory.node, memory.node.config.max_committed_size_per_ready
-    handed, due = node.applied + len(memory.to_apply), node.commit
+    last_delivered, last_due = node.applied + len(memory.to_apply), node.commit
     if node.config.async_storage_writes:
-        due = min(due, node.unstable.offset - 1)
+        last_due = min(last_due, node.unstable.offset - 1)
     sizes = [] if limit is None else [encoded_size(each) for each in memory.to_apply]
-    if handed < min(due, node.log.compacted):
+    if last_delivered < min(last_due, node.log.compacted):
         yield (
-            f"member {member_id} has not applied index {handed + 1}, but has already compacted "
+            f"member {member_id} has not applied index "
+            f"{last_delivered + 1}, but has already compacted "
             "that entry"
         )
         return
-    following = node.log.entries[handed - node.log.compacted] if handed < due else None
+    next_entry = (
+        node.log.entries[last_delivered - node.log.compacted] if last_delivered < last_due else None
+    )
     if node.applying.size != sum(sizes):
         yield (
             f"member {member_id} tracks {node.applying.size} bytes as being applied, but the "
             f"entries given to the application total {sum(sizes)} bytes"
         )
-    elif following and (not sizes or sum(sizes) + encoded_size(following) <= (limit or 0)):
+    elif next_entry and (not sizes or sum(sizes) + encoded_size(next_entry) <= (limit or 0)):
         yield (
-            f"member {member_id} does not give the committed entry at {describe_entry(following)} "
+            f"member {member_id} does not give the committed entry at {describe_entry(next_entry)} "
             "to the application"
         )
     elif limit is not None and sum(sizes[:-1]) >= limit:
@@ -68,12 +71,12 @@ def raft_ready_delivers_all_committed_entries(member_id: MemberId, member: Membe
 
 @transition("raft", source="etcd-io/raft raft.go reduceUncommittedSize", each=members_of)
 def raft_apply_reduces_uncommitted_size(
-    member_id: MemberId, was: Member, action: Action, now: Member
+    member_id: MemberId, before: Member, action: Action, after: Member
 ) -> Iterator[str]:
     """Applying entries reduces the leader's uncommitted size by their payload size."""
-    if was.memory is None or now.memory is None:
+    if before.memory is None or after.memory is None:
         return
-    old, new = was.memory.node, now.memory.node
+    old, new = before.memory.node, after.memory.node
     if new.applied > old.applied and remains_leader(old, new) and new.log is old.log:
         freed = sum(
             len(dummy_payload_of(each)) for each in old.log.between(old.applied, new.applied)
@@ -94,12 +97,15 @@ def raft_snapshot_compacts_log(
     for member_id, old, new in changed_nodes(before.members, after.members):
         if new.snapshot is old.snapshot or old.unstable.snapshot is not None:
             continue
-        saved = new.snapshot.index
-        due = min(saved - after.config.snapshot_catch_up_entries, old.unstable.offset - 1)
-        if new.log.compacted != max(due, old.log.compacted):
+        snapshot_index = new.snapshot.index
+        compact_to = min(
+            snapshot_index - after.config.snapshot_catch_up_entries, old.unstable.offset - 1
+        )
+        if new.log.compacted != max(compact_to, old.log.compacted):
             yield (
-                f"member {member_id} took a snapshot at index {saved} and compacted its log to "
-                f"index {new.log.compacted}; expected index {max(due, old.log.compacted)}"
+                f"member {member_id} took a snapshot at index "
+                f"{snapshot_index} and compacted its log to "
+                f"index {new.log.compacted}; expected index {max(compact_to, old.log.compacted)}"
             )
 
 

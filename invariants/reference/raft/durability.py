@@ -1,4 +1,7 @@
-"""What a node's bookkeeping says is stored or replicated is so (etcd-io/raft ``doc.go``)."""
+"""A node's record of what is stored or replicated agrees with the disks.
+
+Source: etcd-io/raft ``doc.go``.
+"""
 
 from __future__ import annotations
 
@@ -37,14 +40,14 @@ def raft_match_index_is_durable_on_follower(members: Members) -> Iterator[str]:
                     f"nextIndex={progress.next} for member {peer}; nextIndex must be greater"
                 )
             follower: Member = members[peer]
-            newest = max(follower.disk.written.term, follower.disk.synced.term)
-            last = follower.disk.synced.log.last_index
-            if newest <= node.term and progress.match > last:
+            follower_term = max(follower.disk.written.term, follower.disk.synced.term)
+            last_synced = follower.disk.synced.log.last_index
+            if follower_term <= node.term and progress.match > last_synced:
                 yield (
                     f"leader {node.id} has matchIndex={progress.match} for member {peer}, but "
-                    f"that member has persisted {format_count(last, 'entry', 'entries')}"
+                    f"that member has persisted {format_count(last_synced, 'entry', 'entries')}"
                 )
-            elif newest <= node.term and progress.match:
+            elif follower_term <= node.term and progress.match:
                 term = node.log.term_at(progress.match)
                 if term is not None and not has_entry(
                     follower.disk.synced.log, progress.match, term
@@ -74,11 +77,12 @@ def raft_leader_respects_flow_control_limits(member_id: MemberId, member: Member
     limit = node.config.max_uncommitted_size
     if limit is None or node.log.compacted:
         return
-    waiting = node.log.between(node.commit, node.log.last_index)
-    sizes = [data_size(entry.data) for entry in waiting if entry.term == node.term]
+    uncommitted = node.log.between(node.commit, node.log.last_index)
+    sizes = [data_size(entry.data) for entry in uncommitted if entry.term == node.term]
     # Applying an earlier term's entry also frees capacity (raft.go ``reduceUncommittedSize``).
-    older = sum(payload_size(e) for e in node.log.entries if e.term != node.term)
-    if sum(sizes) > max(limit, *sizes, 0) + older:
+    older_size = sum(payload_size(e) for e in node.log.entries if e.term != node.term)
+    # A single entry may exceed the limit.
+    if sum(sizes) > max(limit, *sizes, 0) + older_size:
         yield (
             f"leader {member_id} has accepted {sum(sizes)} bytes of uncommitted entries, "
             f"exceeding MaxUncommittedEntriesSize={limit}"
@@ -95,10 +99,10 @@ def raft_stable_entries_are_on_disk(member_id: MemberId, member: Member) -> Iter
     index = node.unstable.offset - 1
     term = node.log.term_at(index)
     if index and term is not None and not has_entry(member.disk.synced.log, index, term):
-        there = member.disk.synced.log.term_at(index)
+        disk_term = member.disk.synced.log.term_at(index)
         yield (
             f"member {member_id} treats index {index} (term {term}) as stable, but its disk has "
-            f"{'no entry' if there is None else f'an entry of term {there}'} at that index"
+            f"{'no entry' if disk_term is None else f'an entry of term {disk_term}'} at that index"
         )
 
 
@@ -156,16 +160,16 @@ def raft_candidate_syncs_term_before_requesting_votes(
     before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
 ) -> Iterator[str]:
     """A candidate sends vote requests only after its term is synced to disk."""
-    for seen in observed:
-        member = after[seen.after.id]
+    for event in observed:
+        member = after[event.after.id]
         memory = member.memory
         if memory is None:
             return
-        held = [*memory.node.outbox, *(m for write in memory.writes for m in write.messages)]
-        for message in sent_messages(seen.before, seen.after, MessageType.VOTE):
-            if message.term > member.disk.synced.term and message not in held:
+        unsent = [*memory.node.outbox, *(m for write in memory.writes for m in write.messages)]
+        for message in sent_messages(event.before, event.after, MessageType.VOTE):
+            if message.term > member.disk.synced.term and message not in unsent:
                 yield (
-                    f"member {seen.after.id} sent {message.sentence()} before syncing term "
+                    f"member {event.after.id} sent {message.sentence()} before syncing term "
                     f"{message.term} to disk"
                 )
 

@@ -1,6 +1,9 @@
 """How etcd-io/raft campaigns, and how it responds to vote requests.
 
 Sources: Raft paper, sections 5.2 and 5.4.1; dissertation, sections 4.2.3 and 9.6.
+
+An input invariant compares a node before (``old``) and after (``new``) it handles the message
+``given``.
 """
 
 from __future__ import annotations
@@ -27,9 +30,9 @@ from wavetank.model.raft.node import NO_MEMBER, Node, Role
 @transition("raft", source="does not reset its election timer", reads=members_of)
 def raft_only_voters_campaign(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A member becomes a candidate only if it is a voter in its applied configuration."""
-    standing = (Role.PRE_CANDIDATE, Role.CANDIDATE)
+    candidate_roles = (Role.PRE_CANDIDATE, Role.CANDIDATE)
     for member_id, old, new in changed_nodes(before, after):
-        if new.role in standing and old.role not in standing:
+        if new.role in candidate_roles and old.role not in candidate_roles:
             voters = voters_in(new.configuration)
             if member_id not in voters:
                 yield (
@@ -42,9 +45,11 @@ LEADER_MESSAGES = (Type.APP, Type.HEARTBEAT, Type.SNAP)
 
 
 def _is_within_leader_lease(request: Message, node: Node) -> bool:
-    heard = node.leader != NO_MEMBER and node.election_elapsed < node.config.election_timeout
-    unseats = request.term > node.term and request.context != CAMPAIGN_TRANSFER
-    return node.config.check_quorum and heard and unseats
+    has_live_leader = (
+        node.leader != NO_MEMBER and node.election_elapsed < node.config.election_timeout
+    )
+    is_disruptive = request.term > node.term and request.context != CAMPAIGN_TRANSFER
+    return node.config.check_quorum and has_live_leader and is_disruptive
 
 
 def _starts_campaign(old: Node, new: Node) -> bool:
@@ -62,13 +67,15 @@ def raft_vote_requests_ignored_during_leader_lease(
 
     A pre-vote request never changes a node's term, vote or leader.
     """
-    moved = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
-    if _is_within_leader_lease(given, old) and (moved or sent_messages(old, new, *VOTE_RESPONSES)):
+    has_changed = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
+    if _is_within_leader_lease(given, old) and (
+        has_changed or sent_messages(old, new, *VOTE_RESPONSES)
+    ):
         yield (
             f"acts on {given.sentence()}, but must ignore it within the lease of leader "
             f"{old.leader}"
         )
-    elif moved and given.type is Type.PRE_VOTE:
+    elif has_changed and given.type is Type.PRE_VOTE:
         yield (
             f"changes its term, vote or leader on {given.sentence()}; a pre-vote request must "
             "change none of them"
@@ -91,9 +98,9 @@ def raft_node_answers_and_grants_valid_vote_requests(
     answers = sent_messages(old, new, VOTE_RESPONSES[VOTE_REQUESTS.index(given.type)])
     if not answers:
         yield f"does not respond to {given.sentence()}"
-    is_free = given.term > old.term or (given.term == old.term and old.vote == given.source)
+    may_vote = given.term > old.term or (given.term == old.term and old.vote == given.source)
     for answer in answers:
-        if answer.reject and is_free and not has_older_log(given, old):
+        if answer.reject and may_vote and not has_older_log(given, old):
             yield (
                 f"rejects {given.sentence()}, although it is free to vote and the candidate's log "
                 "is up to date"
@@ -113,8 +120,10 @@ def raft_follower_waits_election_timeout_to_campaign(
     if given.type is not TICK_MESSAGE_TYPE:
         follows = (new.role, new.leader) == (Role.FOLLOWER, given.source)
         if given.term >= old.term and (not follows or new.election_elapsed):
-            how = "does not reset its election timer" if follows else "does not become its follower"
-            yield f"receives a message from leader {given.source}, but {how}"
+            problem = (
+                "does not reset its election timer" if follows else "does not become its follower"
+            )
+            yield f"receives a message from leader {given.source}, but {problem}"
     elif old.role is not Role.LEADER:
         waited, timeout = old.election_elapsed + 1, old.config.election_timeout
         if new.election_elapsed > waited or (waited < timeout and _starts_campaign(old, new)):
@@ -130,13 +139,13 @@ def raft_eligible_voter_campaigns_on_timeout(old: Node, given: Message, new: Nod
 
     This includes the voters of both halves of a joint configuration.
     """
-    is_valid_order = old.role is Role.FOLLOWER and given.term == old.term
-    if (given.type is Type.HUP or is_valid_order) and _starts_campaign(old, new) != can_campaign(
+    is_valid_transfer = old.role is Role.FOLLOWER and given.term == old.term
+    if (given.type is Type.HUP or is_valid_transfer) and _starts_campaign(old, new) != can_campaign(
         old
     ):
-        what = "does not campaign, but is" if can_campaign(old) else "campaigns, but is not"
+        problem = "does not campaign, but is" if can_campaign(old) else "campaigns, but is not"
         yield (
-            f"{what} eligible (applied={old.applied}, commit={old.commit}; configuration: "
+            f"{problem} eligible (applied={old.applied}, commit={old.commit}; configuration: "
             f"{old.configuration.sentence()})"
         )
 
@@ -193,9 +202,9 @@ def raft_vote_resets_timer_and_loser_steps_down(
     ):
         yield f"votes for member {given.source}, but does not reset its election timer"
     if new.role is Role.CANDIDATE and new.votes is not old.votes:
-        left = [each for each in voters_in(new.configuration) if new.votes.get(each, True)]
-        if not is_quorum(new.configuration, left):
+        possible = [each for each in voters_in(new.configuration) if new.votes.get(each, True)]
+        if not is_quorum(new.configuration, possible):
             yield (
-                f"remains a candidate, although it cannot win: only members {sorted(left)} can "
+                f"remains a candidate, although it cannot win: only members {sorted(possible)} can "
                 "still vote for it"
             )

@@ -2,6 +2,9 @@
 
 Source: etcd-io/raft, design.md ("Progress") and raftpb/raft.proto. Sizes are the lengths of
 protobuf encodings that this module builds independently of the model.
+
+An input invariant compares a node before (``old``) and after (``new``) it handles the message
+``given``.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ from wavetank.model.raft.progress import ProgressState as State
 def _encode_field(value: int | bytes) -> bytes:
     """Return bytes of the same length as a protobuf field with this value and a one-byte tag."""
     number, content = (value, b"") if isinstance(value, int) else (len(value), value)
+    # A varint has seven bits in each byte.
     digits = [number % 128]
     while number := number // 128:
         digits.append(number % 128)
@@ -37,11 +41,11 @@ def dummy_payload_of(entry: Entry) -> bytes:
         if isinstance(data, ExplicitEmptyData):
             return b""
         return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
-    singles = [_encode_field(0) + _encode_field(each.node) for each in change.changes]
+    encoded_changes = [_encode_field(0) + _encode_field(each.node) for each in change.changes]
     if change.v1:
-        return singles[0]
+        return encoded_changes[0]
     has_transition = isinstance(data, ExplicitEmptyData) or not change.leaves_joint
-    return _encode_field(0) * has_transition + b"".join(map(_encode_field, singles))
+    return _encode_field(0) * has_transition + b"".join(map(_encode_field, encoded_changes))
 
 
 def encoded_size(entry: Entry) -> int:
@@ -71,6 +75,7 @@ def raft_leader_tracks_and_limits_uncommitted_size(
             f"appends {size} bytes, and uncommittedSize goes from {used} to "
             f"{new.uncommitted_size}; expected {used + size}"
         )
+    # An empty proposal always fits, and so does any while nothing is uncommitted.
     fits = limit is not None and (0 in (used, size) or used + size <= limit)
     if appended and limit is not None and not fits:
         yield (
@@ -95,22 +100,26 @@ def raft_leader_probes_after_follower_status_report(
     """
     if not remains_leader(old, new) or given.source not in old.progress:
         return
-    was, now = old.progress[given.source], new.progress[given.source]
+    old_progress, progress = old.progress[given.source], new.progress[given.source]
     is_of_snapshot = given.type is Type.SNAP_STATUS
-    expected: tuple[State, int, bool] = (was.state, was.next, was.paused)
-    if was.state is (State.SNAPSHOT if is_of_snapshot else State.REPLICATE):
-        arrived = 0 if given.reject else was.pending_snapshot
-        expected = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)
-    if (now.state, now.next, now.paused) != expected:
+    expected: tuple[State, int, bool] = (old_progress.state, old_progress.next, old_progress.paused)
+    if old_progress.state is (State.SNAPSHOT if is_of_snapshot else State.REPLICATE):
+        delivered_index = 0 if given.reject else old_progress.pending_snapshot
+        expected = (State.PROBE, max(old_progress.match, delivered_index) + 1, is_of_snapshot)
+    if (progress.state, progress.next, progress.paused) != expected:
         yield (
-            f"tracks member {given.source} as state={now.state.value}, nextIndex={now.next}, "
-            f"paused={now.paused} after {given.sentence()}; expected state={expected[0].value}, "
+            f"tracks member {given.source} as "
+            f"state={progress.state.value}, nextIndex={progress.next}, "
+            f"paused={progress.paused} after {given.sentence()}; "
+            f"expected state={expected[0].value}, "
             f"nextIndex={expected[1]}, paused={expected[2]}"
         )
-    elif now != was and now.sent_commit != min(was.sent_commit, now.next - 1):
+    elif progress != old_progress and progress.sent_commit != min(
+        old_progress.sent_commit, progress.next - 1
+    ):
         yield (
-            f"records sentCommit={now.sent_commit} for member {given.source}; expected "
-            f"{min(was.sent_commit, now.next - 1)}"
+            f"records sentCommit={progress.sent_commit} for member {given.source}; expected "
+            f"{min(old_progress.sent_commit, progress.next - 1)}"
         )
 
 
@@ -119,23 +128,30 @@ def raft_progress_ignores_stale_rejections(old: Node, given: Message, new: Node)
     """A leader ignores stale rejections, and resumes replication once a follower needs no
     snapshot.
     """
-    was = old.progress.get(given.source)
-    if was is None or not (given.reject or was.state is State.SNAPSHOT):
+    old_progress = old.progress.get(given.source)
+    if old_progress is None or not (given.reject or old_progress.state is State.SNAPSHOT):
         return
     if given.term != old.term or not remains_leader(old, new):
         return
-    now = new.progress[given.source]
+    progress = new.progress[given.source]
     if given.reject:
-        streams = was.state is State.REPLICATE
-        is_news = given.index > was.match if streams else given.index == was.next - 1
-        has_moved = (now.state, now.next) != (was.state, was.next) or sent_messages(
-            old, new, Type.APP
+        is_replicating = old_progress.state is State.REPLICATE
+        is_current = (
+            given.index > old_progress.match
+            if is_replicating
+            else given.index == old_progress.next - 1
         )
-        if has_moved and not is_news:
+        has_acted = (progress.state, progress.next) != (
+            old_progress.state,
+            old_progress.next,
+        ) or sent_messages(old, new, Type.APP)
+        if has_acted and not is_current:
             yield f"acts on the stale rejection {given.sentence()}"
-    elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
+    elif (progress.state is State.REPLICATE) != (
+        old_progress.match < given.index >= old.log.compacted
+    ):
         yield (
-            f"has member {given.source} in the wrong progress state ({now.state.value}) after "
+            f"has member {given.source} in the wrong progress state ({progress.state.value}) after "
             f"{given.sentence()}"
         )
     elif any(each.target == given.source for each in sent_messages(old, new, Type.SNAP)):
@@ -146,9 +162,9 @@ def _find_conflict_by_term(log: Log, index: int, term: int) -> tuple[int, int]:
     """Return (index, term) of the last entry that exceeds neither. The term is 0 if it is
     compacted.
     """
-    known = [(log.compacted, log.compacted and log.compacted_term)]
-    known += [(entry.index, entry.term) for entry in log.entries]
-    fitting = [(at, of) for at, of in known if at <= index and of <= term]
+    positions = [(log.compacted, log.compacted and log.compacted_term)]
+    positions += [(entry.index, entry.term) for entry in log.entries]
+    fitting = [(i, t) for i, t in positions if i <= index and t <= term]
     return max(fitting, default=(min(index, log.compacted - 1), 0))
 
 
@@ -190,24 +206,29 @@ def raft_leader_tracks_sent_commit_and_inflights(
     """
     if new.outbox is old.outbox or not remains_leader(old, new):
         return
-    last = {
+    last_sent = {
         each.target: each for each in sent_messages(old, new, Type.APP, Type.HEARTBEAT, Type.SNAP)
     }
-    for peer, message in last.items():
-        now = new.progress[peer]
+    for peer, message in last_sent.items():
+        progress = new.progress[peer]
         if message.type is Type.SNAP:
-            if not now.active:
+            if not progress.active:
                 yield f"sends a snapshot to member {peer}, which has not been recently active"
-        elif now.sent_commit != message.commit:
+        elif progress.sent_commit != message.commit:
             yield (
-                f"sends {message.sentence()}, but records sentCommit={now.sent_commit}; expected "
+                f"sends {message.sentence()}, but records "
+                f"sentCommit={progress.sent_commit}; expected "
                 f"{message.commit}"
             )
-        elif message.type is Type.APP and now.state is State.PROBE:
-            if now.paused != bool(message.entries):
-                what = "pauses probing after the empty" if now.paused else "keeps probing after the"
-                yield f"{what} append {message.sentence()}"
-        elif message.entries and _is_inflight_window_full(new, now.inflights[:-1]):
+        elif message.type is Type.APP and progress.state is State.PROBE:
+            if progress.paused != bool(message.entries):
+                problem = (
+                    "pauses probing after the empty"
+                    if progress.paused
+                    else "keeps probing after the"
+                )
+                yield f"{problem} append {message.sentence()}"
+        elif message.entries and _is_inflight_window_full(new, progress.inflights[:-1]):
             yield (
                 f"sends {message.sentence()}, although the in-flight window for that follower is "
                 "full"
@@ -215,9 +236,9 @@ def raft_leader_tracks_sent_commit_and_inflights(
 
 
 def _is_inflight_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
-    most = node.config.max_inflight_bytes
-    is_heavy = most is not None and sum(size for _, size in inflights) >= most
-    return is_heavy or len(inflights) >= node.config.max_inflight
+    max_bytes = node.config.max_inflight_bytes
+    is_at_byte_limit = max_bytes is not None and sum(size for _, size in inflights) >= max_bytes
+    return is_at_byte_limit or len(inflights) >= node.config.max_inflight
 
 
 @input_invariant(Type.APP_RESP, Type.HEARTBEAT_RESP, source="etcd-io/raft design.md: Flow Control")
@@ -232,24 +253,35 @@ def raft_leader_fills_send_window_after_response(
         return
     if not remains_leader(old, new) or new.progress[peer].state is State.SNAPSHOT:
         return
-    was, now = old.progress[peer], new.progress[peer]
+    old_progress, progress = old.progress[peer], new.progress[peer]
     appends = [each for each in sent_messages(old, new, Type.APP) if each.target == peer]
     if given.type is Type.HEARTBEAT_RESP:
-        if was.state is State.PROBE and not appends:
+        if old_progress.state is State.PROBE and not appends:
             yield f"does not probe member {peer} after its heartbeat response"
-    elif was.state is State.PROBE and (now.state is State.PROBE) != (given.index < was.match):
+    elif old_progress.state is State.PROBE and (progress.state is State.PROBE) != (
+        given.index < old_progress.match
+    ):
         yield (
-            f"has member {peer} in the wrong progress state ({now.state.value}) after "
+            f"has member {peer} in the wrong progress state ({progress.state.value}) after "
             f"{given.sentence()}"
         )
-    elif given.index > was.match:
-        if now.next <= new.log.last_index and not _is_inflight_window_full(new, now.inflights):
+    elif given.index > old_progress.match:
+        if progress.next <= new.log.last_index and not _is_inflight_window_full(
+            new, progress.inflights
+        ):
             yield (
-                f"does not send the entry at index {now.next} to member {peer}, although the "
+                f"does not send the entry at index {progress.next} to member {peer}, although the "
                 "in-flight window is not full"
             )
-        has_news = new.commit > old.commit or was.sent_commit < min(new.commit, now.next - 1)
-        if appends and not appends[0].entries and not has_news and was.state is not State.SNAPSHOT:
+        has_new_commit = new.commit > old.commit or old_progress.sent_commit < min(
+            new.commit, progress.next - 1
+        )
+        if (
+            appends
+            and not appends[0].entries
+            and not has_new_commit
+            and old_progress.state is not State.SNAPSHOT
+        ):
             yield (
                 f"sends the unnecessary append {appends[0].sentence()}, which has no entries and "
                 "no new commit index"

@@ -1,4 +1,7 @@
-"""Invariants of a leader's duties: heartbeats, CheckQuorum, proposals and transfers."""
+"""Invariants of a leader's duties: heartbeats, CheckQuorum, proposals and transfers.
+
+Each compares a node before (``old``) and after (``new``) it handles the message ``given``.
+"""
 
 from __future__ import annotations
 
@@ -54,18 +57,18 @@ def raft_leader_steps_down_without_quorum(old: Node, given: Message, new: Node) 
     if old.role is not Role.LEADER or not old.config.check_quorum:
         return
     if given.type is not TICK_MESSAGE_TYPE:
-        known = new.progress.get(given.source)
-        if given.term == old.term and known is not None and not known.active:
+        progress = new.progress.get(given.source)
+        if given.term == old.term and progress is not None and not progress.active:
             yield (
                 f"receives a response from member {given.source}, but does not mark it as "
                 "recently active"
             )
     elif _is_election_timeout_due(old):
-        heard = [i for i, each in old.progress.items() if each.active or i == old.id]
+        active = [i for i, each in old.progress.items() if each.active or i == old.id]
         leads = new.role is Role.LEADER
-        if is_quorum(old.configuration, heard) != leads:
-            what, are = ("remains leader", "are not") if leads else ("steps down", "are")
-            yield f"{what}, although the recently active members {heard} {are} a quorum"
+        if is_quorum(old.configuration, active) != leads:
+            outcome, are = ("remains leader", "are not") if leads else ("steps down", "are")
+            yield f"{outcome}, although the recently active members {active} {are} a quorum"
         if any(each.active for i, each in new.progress.items() if i != new.id):
             yield "does not clear its followers' RecentActive flags after the quorum check"
         if leads and old.progress.get(old.id) != new.progress.get(old.id):
@@ -83,8 +86,8 @@ def raft_node_tells_stale_leader_the_current_term(
     """With CheckQuorum or PreVote, a node responds to a leader of an older term with the current
     term.
     """
-    is_owed = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
-    if is_owed and all(
+    must_respond = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
+    if must_respond and all(
         answer.term != old.term for answer in sent_messages(old, new, Type.APP_RESP)
     ):
         yield (
@@ -101,20 +104,20 @@ def raft_proposals_are_forwarded_and_appended(
     full.
     """
     if old.role is Role.FOLLOWER and old.leader != NO_MEMBER:
-        passed = [
+        forwarded = [
             (message.target, message.entries) for message in sent_messages(old, new, Type.PROP)
         ]
         if old.config.disable_proposal_forwarding:
-            if passed:
+            if forwarded:
                 yield "forwards a proposal, although DisableProposalForwarding is set"
-        elif passed != [(old.leader, given.entries)]:
+        elif forwarded != [(old.leader, given.entries)]:
             yield f"does not forward a proposal to leader {old.leader}"
     may_be_full = old.config.max_uncommitted_size is not None and old.applied < old.log.last_index
-    is_open = (
+    must_accept = (
         old.id in voters_in(old.configuration) and old.transferee == NO_MEMBER and not may_be_full
     )
-    is_taken = new.log.last_index == old.log.last_index + len(given.entries)
-    if old.role is Role.LEADER and is_open and not is_taken:
+    is_appended = new.log.last_index == old.log.last_index + len(given.entries)
+    if old.role is Role.LEADER and must_accept and not is_appended:
         yield (
             "is leader and drops a proposal, although it is neither transferring leadership nor "
             "at its uncommitted size limit"
@@ -138,8 +141,12 @@ def raft_transfer_proceeds_or_times_out(old: Node, given: Message, new: Node) ->
             "timeout"
         )
     match = new.progress[transferee].match
-    is_news = transferee != old.transferee or match != old.progress[transferee].match
-    if is_news and match == new.log.last_index and not sent_messages(old, new, Type.TIMEOUT_NOW):
+    has_changed = transferee != old.transferee or match != old.progress[transferee].match
+    if (
+        has_changed
+        and match == new.log.last_index
+        and not sent_messages(old, new, Type.TIMEOUT_NOW)
+    ):
         yield (
             f"does not send MsgTimeoutNow to the transferee, member {transferee}, although it has "
             "caught up"
@@ -153,26 +160,26 @@ def raft_append_batches_up_to_max_size_per_msg(
     """An append holds as many entries as fit in MaxSizePerMsg, and exceeds it only with one
     entry.
     """
-    limit, most = new.config.max_size_per_msg, new.config.entries_max
+    limit, max_count = new.config.max_size_per_msg, new.config.entries_max
     for message in () if new.outbox is old.outbox else sent_messages(old, new, Type.APP):
-        if most is not None and len(message.entries) > most:
+        if max_count is not None and len(message.entries) > max_count:
             yield (
                 f"sends {message.sentence()}, exceeding the limit of "
-                f"{format_count(most, 'entry', 'entries')} per message"
+                f"{format_count(max_count, 'entry', 'entries')} per message"
             )
         if limit is None:
             continue
         count, size = len(message.entries), sum(map(encoded_size, message.entries))
-        left = new.log.entries_after(message.index + count)
+        unsent = new.log.entries_after(message.index + count)
         if count > 1 and size > limit:
             yield f"sends {size} bytes in {message.sentence()}, exceeding MaxSizePerMsg={limit}"
         if (
-            left
+            unsent
             and count not in (0, new.config.entries_max)
-            and size + encoded_size(left[0]) <= limit
+            and size + encoded_size(unsent[0]) <= limit
         ):
             yield (
-                f"omits the entry at {describe_entry(left[0])} from {message.sentence()}, "
+                f"omits the entry at {describe_entry(unsent[0])} from {message.sentence()}, "
                 f"although it fits within MaxSizePerMsg={limit}"
             )
 
@@ -188,6 +195,7 @@ def raft_leader_tracks_own_progress_and_conf_index(
         return
     changes = [each.index for each in new.log.entries[len(old.log.entries) :] if each.change]
     if old.role is not Role.LEADER:
+        # A new leader must assume that its last entry is a configuration change.
         changes, own = [old.log.last_index], new.progress.get(new.id)
         if own is not None and (own.state, own.active) != (ProgressState.REPLICATE, True):
             yield "becomes leader, but does not track its own progress as replicating and active"
@@ -210,11 +218,11 @@ def raft_leader_state_resets_on_role_change(old: Node, given: Message, new: Node
     if old.role is new.role or Role.LEADER not in (old.role, new.role):
         return
     others = [each for peer, each in new.progress.items() if peer != new.id]
-    kept = {
+    leftovers = {
         "uncommittedSize": new.uncommitted_size,
         "pending reads": new.pending_reads,
         "leadership transfer": new.transferee,
         "follower progress": any(p.match or p.pending_snapshot for p in others),
     }
-    for what in filter(kept.get, kept):
-        yield f"becomes a {new.role.value} in term {new.term} without resetting its {what}"
+    for name in filter(leftovers.get, leftovers):
+        yield f"becomes a {new.role.value} in term {new.term} without resetting its {name}"

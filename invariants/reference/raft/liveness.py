@@ -28,6 +28,7 @@ def raft_pending_reads_and_transfers_complete(group: RaftGroup) -> Iterator[str]
     if leader is None or group.broken or has_disruptive_server(group):
         return
     waiting = len(leader.pending_reads) + len(leader.postponed_reads)
+    # ``used`` counts the operations of each type that the run has made so far.
     if waiting and group.used.get("reads") and not group.used.get("changes"):
         yield f"leader {leader.id} still has {format_count(waiting, 'unconfirmed read')}"
     if leader.transferee != NO_MEMBER:

@@ -42,13 +42,15 @@ def raft_one_conf_change_at_a_time(member_id: MemberId, member: Member) -> Itera
         if entry.change is not None
     ]
     if len(unapplied) > 1 and unapplied[-1].term == node.term:
-        words = " and ".join(describe_entry(entry) for entry in unapplied)
+        positions = " and ".join(describe_entry(entry) for entry in unapplied)
         yield (
             f"leader {member_id} has {len(unapplied)} unapplied configuration changes, at "
-            f"{words}; expected at most one"
+            f"{positions}; expected at most one"
         )
 
 
+# Anomaly W5: after a torn write, a member campaigns with a configuration that is two changes
+# behind, so one term has two leaders.
 @always("raft", source="etcd issue 7625; etcd-io/raft issue 234", each=members_of, anomaly="W5")
 def raft_at_most_one_uncommitted_conf_change(member_id: MemberId, member: Member) -> Iterator[str]:
     """A member's log has at most one configuration change beyond its commit index.
@@ -58,8 +60,8 @@ def raft_at_most_one_uncommitted_conf_change(member_id: MemberId, member: Member
     if member.memory is None:
         return
     node = member.memory.node
-    beyond = node.log.between(node.commit, node.log.last_index)
-    changes = [describe_entry(entry) for entry in beyond if entry.change is not None]
+    uncommitted = node.log.between(node.commit, node.log.last_index)
+    changes = [describe_entry(entry) for entry in uncommitted if entry.change is not None]
     if len(changes) > 1:
         yield (
             f"member {member_id} has {len(changes)} configuration changes beyond its commit index "
@@ -67,25 +69,27 @@ def raft_at_most_one_uncommitted_conf_change(member_id: MemberId, member: Member
         )
 
 
-def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
+def _apply_conf_change(config: Configuration, change: ConfChange) -> Configuration:
     """Return the configuration after a change, by an independent specification.
 
     Each member is a voter or a learner, and a change reassigns or removes some of them. A change
     that is invalid in the current configuration has no effect.
     """
-    vote, learn = ChangeType.ADD_NODE, ChangeType.ADD_LEARNER_NODE
-    roles = dict.fromkeys(now.voters, vote) | dict.fromkeys(now.learners + now.learners_next, learn)
+    voter, learner = ChangeType.ADD_NODE, ChangeType.ADD_LEARNER_NODE
+    roles = dict.fromkeys(config.voters, voter) | dict.fromkeys(
+        config.learners + config.learners_next, learner
+    )
     roles |= {c.node: c.type for c in change.changes if c.type is not ChangeType.UPDATE_NODE}
-    voters, learners = (sorted(i for i in roles if roles[i] is part) for part in (vote, learn))
+    voters, learners = (sorted(i for i in roles if roles[i] is role) for role in (voter, learner))
     is_joint = len(change.changes) > 1 or change.transition is not ConfChangeTransition.AUTO
-    if not voters or (now.outgoing and (change.changes or is_joint)):
-        return now
-    old = now.voters if is_joint else ()
+    if not voters or (config.outgoing and (change.changes or is_joint)):
+        return config
+    outgoing = config.voters if is_joint else ()
     return Configuration(
         tuple(voters),
-        old,
-        tuple(i for i in learners if i not in old),
-        tuple(i for i in learners if i in old),
+        outgoing,
+        tuple(i for i in learners if i not in outgoing),
+        tuple(i for i in learners if i in outgoing),
         is_joint and change.transition is not ConfChangeTransition.EXPLICIT,
     )
 
@@ -131,22 +135,23 @@ def raft_progress_tracker_matches_config(member_id: MemberId, member: Member) ->
     if member.memory is None:
         return
     node = member.memory.node
-    now = node.configuration
+    config = node.configuration
     learners = [peer for peer, each in node.progress.items() if each.learner]
-    if set(node.progress) != members_in(now) or tuple(learners) != now.learners:
+    if set(node.progress) != members_in(config) or tuple(learners) != config.learners:
         yield (
             f"member {member_id} tracks progress for members {list(node.progress)} (learners: "
-            f"{learners}), which does not match its configuration {now.sentence()}"
+            f"{learners}), which does not match its configuration {config.sentence()}"
         )
     if node.role is not Role.LEADER and (node.transferee != NO_MEMBER or node.pending_reads):
         yield (
             f"member {member_id} is not leader, but still has a leadership transfer or pending "
             "reads"
         )
-    elif node.transferee != NO_MEMBER and voters_in(now) & {member_id, node.transferee} == {
+    # The leader is a voter, but its transferee is not.
+    elif node.transferee != NO_MEMBER and voters_in(config) & {member_id, node.transferee} == {
         member_id
     }:
         yield (
             f"leader {member_id} is transferring leadership to member {node.transferee}, which is "
-            f"not a voter (configuration: {now.sentence()})"
+            f"not a voter (configuration: {config.sentence()})"
         )

@@ -1,4 +1,8 @@
-"""The steps of a ReadIndex request in etcd-io/raft (dissertation, 6.4)."""
+"""The steps of a ReadIndex request in etcd-io/raft (dissertation, 6.4).
+
+Each invariant compares a node before (``old``) and after (``new``) it handles the message
+``given``.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +20,8 @@ READ_INPUT_TYPES = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, 
 
 def _released_reads(old: Node, new: Node) -> list[tuple[str, int]]:
     """Return (context, index) for each read that the input released, locally or to a follower."""
-    here = [(read.context, read.index) for read in new.ready_reads[len(old.ready_reads) :]]
-    return [*here, *((m.context, m.index) for m in sent_messages(old, new, Type.READ_INDEX_RESP))]
+    local = [(read.context, read.index) for read in new.ready_reads[len(old.ready_reads) :]]
+    return [*local, *((m.context, m.index) for m in sent_messages(old, new, Type.READ_INDEX_RESP))]
 
 
 @input_invariant(*READ_INPUT_TYPES, source="dissertation, section 6.4, steps 1 to 3")
@@ -46,9 +50,10 @@ def raft_read_index_waits_for_quorum(old: Node, given: Message, new: Node) -> It
         yield f"counts the acknowledgement of member {given.source} twice for one read"
     if old.config.read_only is not ReadOnlyOption.SAFE or len(voters_in(old.configuration)) == 1:
         return
-    heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
-    if heard and given.context.isdigit():
-        heard = int(given.context) - old.confirmed_reads
+    acked_count = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
+    # A numeric context is the position of the last read that the response acknowledges.
+    if acked_count and given.context.isdigit():
+        acked_count = int(given.context) - old.confirmed_reads
         if remains_leader(old, new) and new.confirmed_reads != old.confirmed_reads + len(answered):
             yield (
                 "miscounts its confirmed reads, so a stale heartbeat response will confirm a new "
@@ -57,7 +62,7 @@ def raft_read_index_waits_for_quorum(old: Node, given: Message, new: Node) -> It
     confirmed = 0
     for number, read in enumerate(old.pending_reads, start=1):
         if is_quorum(
-            old.configuration, (*read.acks, given.source if number <= heard else NO_MEMBER)
+            old.configuration, (*read.acks, given.source if number <= acked_count else NO_MEMBER)
         ):
             confirmed = number
     expected = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
@@ -80,12 +85,14 @@ def raft_read_request_is_never_dropped(old: Node, given: Message, new: Node) -> 
     """
     is_request = given.type is Type.READ_INDEX
     if remains_leader(old, new):
-        had = len(old.pending_reads) + len(old.postponed_reads) + is_request
-        has = len(new.pending_reads) + len(new.postponed_reads) + len(_released_reads(old, new))
-        if has != had:
+        old_count = len(old.pending_reads) + len(old.postponed_reads) + is_request
+        new_count = (
+            len(new.pending_reads) + len(new.postponed_reads) + len(_released_reads(old, new))
+        )
+        if new_count != old_count:
             yield (
-                f"had {format_count(had, 'read')} to handle, but the number now pending or "
-                f"answered is {has}"
+                f"had {format_count(old_count, 'read')} to handle, but the number now pending or "
+                f"answered is {new_count}"
             )
     elif old.role is Role.FOLLOWER and old.leader != NO_MEMBER:
         if is_request and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [

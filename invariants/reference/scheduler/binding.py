@@ -42,8 +42,8 @@ def scheduler_sends_one_binding_per_pod_at_a_time(name: str, process: Process) -
     requests = [each.waiting.asked for each in process.running.values()]
     binds = [each for each in requests if isinstance(each, Bind)]
     pods = [(each.key, each.uid) for each in binds]
-    for place, each in enumerate(binds):
-        if pods[place] in pods[:place]:
+    for index, each in enumerate(binds):
+        if pods[index] in pods[:index]:
             yield (
                 f"{name} binds pod {each.key} to node {each.node_name} while an earlier binding "
                 "of that pod is still in flight"
@@ -60,18 +60,21 @@ def scheduler_assumed_pod_has_current_uid(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]
 ) -> Iterator[str]:
     """After a scheduling cycle, the assumed pod has the UID of the pending pod of that name."""
-    for ran in observed:
-        if ran.process != SCHEDULER_PROCESS or ran.key in after.processes[SCHEDULER_PROCESS].queue:
+    for event in observed:
+        if (
+            event.process != SCHEDULER_PROCESS
+            or event.key in after.processes[SCHEDULER_PROCESS].queue
+        ):
             continue  # the finished cycle may have begun before the new pod existed
-        assumed = after.processes[SCHEDULER_PROCESS].memory.assumed.get(str(ran.key))
-        cached = after.informers[Pod.kind][SCHEDULER_PROCESS].objects.get(str(ran.key))
+        assumed = after.processes[SCHEDULER_PROCESS].memory.assumed.get(str(event.key))
+        cached = after.informers[Pod.kind][SCHEDULER_PROCESS].objects.get(str(event.key))
         if assumed is None or cached is None or cached.obj.spec.node_name:
             continue  # a pod that was created with a nodeName has no cycle
         if assumed.uid != cached.obj.metadata.uid:
             yield (
-                f"scheduler finished the scheduling cycle of pod {ran.key} (UID "
+                f"scheduler finished the scheduling cycle of pod {event.key} (UID "
                 f"{cached.obj.metadata.uid}), but still assumes the deleted pod of that name (UID "
-                f"{assumed.uid}): {ran.note}"
+                f"{assumed.uid}): {event.note}"
             )
 
 
@@ -97,10 +100,10 @@ def pod_bound(key: str, kv: KeyValue) -> bool:
 
 @ghost("kube", start=lambda plane: False, sees=(Answered,), only=Only(requests=(Bind,)))
 def a_pod_was_not_bound(
-    has_been: bool, before: ControlPlane, seen: Answered, after: ControlPlane
+    has_happened: bool, before: ControlPlane, event: Answered, after: ControlPlane
 ) -> bool:
     """Whether a binding has ever failed."""
-    return has_been or (isinstance(seen.request, Bind) and not seen.response.ok)
+    return has_happened or (isinstance(event.request, Bind) and not event.response.ok)
 
 
 @sometimes(
@@ -110,9 +113,9 @@ def a_pod_was_not_bound(
     reads=read_no_state,
     needs=lambda plane: plane.config.faults.get("refuse write", 0) > 0,
 )
-def scheduler_binding_failed(nothing: None, was_refused: bool) -> bool:
+def scheduler_binding_failed(nothing: None, has_failed: bool) -> bool:
     """A binding has failed, so the scheduler must forget the assumed pod."""
-    return was_refused
+    return has_failed
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 106361", each=processes, when=_schedulers)
@@ -149,10 +152,10 @@ def scheduler_binding_not_yet_sent(plane: ControlPlane) -> bool:
 @sometimes("kube", source="API server: binding, preconditions", needs=_may_recreate_pods)
 def scheduler_about_to_bind_deleted_pod(plane: ControlPlane) -> bool:
     """The scheduler is about to bind a pod that has been deleted."""
-    return any(now is None for _, now in _unsent_bindings(plane))
+    return any(current is None for _, current in _unsent_bindings(plane))
 
 
 @sometimes("kube", source="API server: binding, preconditions", needs=_may_recreate_pods)
 def scheduler_about_to_bind_recreated_pod(plane: ControlPlane) -> bool:
     """The scheduler is about to bind a pod that has been recreated under the same name."""
-    return any(now not in (None, meant) for meant, now in _unsent_bindings(plane))
+    return any(current not in (None, intended) for intended, current in _unsent_bindings(plane))

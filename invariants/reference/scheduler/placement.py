@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.volumes import (
     find_driver_over_limit,
     violates_volume_affinity,
 )
-from wavetank.invariants.kube.scheduler.placement import check_bindings
+from wavetank.invariants.kube.scheduler.placement import find_bindings_violating_filter
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import cached_scheduling_attempt
 from wavetank.invariants.reference.oracle.stale_snapshots import bound_from_a_stale_snapshot
@@ -43,28 +43,28 @@ from wavetank.model.interface import Action
     by=(SCHEDULER_PROCESS,),
 )
 def scheduler_binds_only_to_nodes_passing_filters(
-    nothing: None, seen: Asked | Reserves
+    nothing: None, event: Asked | Reserves
 ) -> Generator[str, None, None]:
     """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
 
     The snapshot consists of its cache and the pods that it has assumed. Pods that are nominated
     for the node count too, unless their priority is lower.
     """
-    choice = scheduling_decision(seen)
+    choice = scheduling_decision(event)
     if choice is None:
         return
-    view, (key, name) = seen.view, choice
+    view, (key, name) = event.view, choice
     node, pod = view.get(Node, name), view.get(Pod, key)
     if node is None or pod is None:
         yield (
-            f"{seen.sentence()}, but that {'node' if node is None else 'pod'} is not in the "
+            f"{event.sentence()}, but that {'node' if node is None else 'pod'} is not in the "
             "scheduler's cache"
         )
         return
-    why = cached_scheduling_attempt(view, seen.memory, pod).find_conflict(name)
+    why = cached_scheduling_attempt(view, event.memory, pod).find_conflict(name)
     if why is not None:
         yield (
-            f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
+            f"{event.sentence()}, although the node fails a filter in the scheduler's own "
             f"snapshot: {why}"
         )
 
@@ -76,10 +76,10 @@ def scheduler_binds_only_to_nodes_passing_filters(
     by=("scheduler",),
 )
 def scheduler_respects_volume_topology_and_limits(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """The scheduler binds a pod only to a node that can reach and attach the pod's volumes."""
-    request, view = seen.request, seen.view
+    request, view = event.request, event.view
     if not isinstance(request, Bind) or CLAIM not in view.kinds:
         return
     pod, node = view.get(Pod, request.key), view.get(Node, request.node_name)
@@ -90,14 +90,14 @@ def scheduler_respects_volume_topology_and_limits(
     for volume in filter(None, map(storage.volume_of, claims)):
         if violates_volume_affinity(volume, node):
             yield (
-                f"{seen.sentence()}, but the node does not match the node affinity of "
+                f"{event.sentence()}, but the node does not match the node affinity of "
                 f"PersistentVolume {volume.metadata.name}"
             )
     neighbours = [each for each in view.on_node(Pod, request.node_name) if not is_terminal(each)]
-    driver = scheduling_decision(seen) and find_driver_over_limit(storage, pod, node, neighbours)
+    driver = scheduling_decision(event) and find_driver_over_limit(storage, pod, node, neighbours)
     if driver:
         yield (
-            f"{seen.sentence()}, but the node has reached its max volume count for CSI driver "
+            f"{event.sentence()}, but the node has reached its max volume count for CSI driver "
             f"{driver}"
         )
 
@@ -106,6 +106,7 @@ def scheduler_respects_volume_topology_and_limits(
     "kube",
     source="kubernetes/kubernetes issue 65257",
     sees=(Bound,),
+    # Anomaly G1: the old and the new leader bind two conflicting pods to one node.
     anomaly="G1",
     unless=bound_from_a_stale_snapshot,
 )
@@ -118,11 +119,13 @@ def anti_affinity_holds_across_scheduler_failover(
     schedulers = [each for each in leaders(after) if each.component == "scheduler"]
     if len(schedulers) > 1:
         old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
-        for seen in (each for each in observed if each.by == old.name):
-            for wrong in check_bindings(after, (seen,), ANTI_AFFINITY_CONFLICT):
-                yield wrong
+        for event in (each for each in observed if each.by == old.name):
+            for violation in find_bindings_violating_filter(
+                after, (event,), ANTI_AFFINITY_CONFLICT
+            ):
+                yield violation
                 yield with_subject(
-                    seen.uid,
+                    event.uid,
                     f"{old.name} and {new.name} are both acting as leader, but {new.name} holds "
                     "the Lease",
                 )
@@ -132,6 +135,7 @@ def anti_affinity_holds_across_scheduler_failover(
     "kube",
     source="kubernetes/kubernetes issue 60469",
     sees=(Bound,),
+    # Anomaly G9: two schedulers give the same capacity to two pods, and the kubelet rejects one.
     anomaly="G9",
     unless=bound_from_a_stale_snapshot,
 )
@@ -141,4 +145,4 @@ def multiple_schedulers_never_overcommit_node(
     """A pod is bound only to a node that has capacity for it, whichever scheduler bound the
     others.
     """
-    yield from check_bindings(after, observed, INSUFFICIENT_RESOURCES)
+    yield from find_bindings_violating_filter(after, observed, INSUFFICIENT_RESOURCES)

@@ -55,15 +55,15 @@ MIN_PRIORITY = -(2**31)
     sees=(MakesRoom,),
 )
 def preemption_selects_lower_priority_victims_in_cache(
-    nothing: None, seen: MakesRoom
+    nothing: None, event: MakesRoom
 ) -> Generator[str, None, None]:
     """Every preemption victim has a lower priority than the preemptor."""
-    pod = seen.view.get(Pod, seen.pod)
-    for key in seen.victims:
-        victim = seen.view.get(Pod, key)
+    pod = event.view.get(Pod, event.pod)
+    for key in event.victims:
+        victim = event.view.get(Pod, key)
         if pod is None or victim is None or victim.spec.priority >= pod.spec.priority:
             yield (
-                f"{seen.sentence()}, although victim {key} does not have a lower priority than "
+                f"{event.sentence()}, although victim {key} does not have a lower priority than "
                 "the preemptor"
             )
 
@@ -74,32 +74,32 @@ def preemption_selects_lower_priority_victims_in_cache(
     sees=(MakesRoom,),
 )
 def preemption_victims_are_sufficient_and_minimal(
-    nothing: None, seen: MakesRoom
+    nothing: None, event: MakesRoom
 ) -> Generator[str, None, None]:
     """The victims are sufficient and minimal: the preemptor fits only once all of them are gone."""
-    pod = seen.view.get(Pod, seen.pod)
+    pod = event.view.get(Pod, event.pod)
     if pod is None:
         return
-    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
-    victims = [each for each in attempt.placed if key_of(each[0]) in seen.victims]
-    left = [each for each in attempt.placed if key_of(each[0]) not in seen.victims]
-    why = attempt.find_conflict(seen.node, left)
+    attempt = SchedulingAttempt(event.view, event.memory, pod)
+    victims = [each for each in attempt.placed if key_of(each[0]) in event.victims]
+    remaining = [each for each in attempt.placed if key_of(each[0]) not in event.victims]
+    why = attempt.find_conflict(event.node, remaining)
     if why is not None:
-        yield f"{seen.sentence()}, but the preemptor still does not fit without the victims: {why}"
+        yield f"{event.sentence()}, but the preemptor still does not fit without the victims: {why}"
     # A node over its attach limit admits only disks that it has, so sparing a pod can make room.
-    storage, csi_node = attempt.storage, attempt.csi_nodes.get(seen.node)
-    neighbours = [each for each, on in attempt.placed if on == seen.node]
+    storage, csi_node = attempt.storage, attempt.csi_nodes.get(event.node)
+    neighbours = [each for each, node_name in attempt.placed if node_name == event.node]
     is_over_limit = (
         storage and csi_node and find_exceeded_attach_limit(storage, csi_node, neighbours, ())
     )
     for victim in victims:
-        if victim[1] != seen.node:
-            yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
+        if victim[1] != event.node:
+            yield f"{event.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
         elif is_over_limit and victim[0].spec.rest.get("volumes"):
             continue
-        elif attempt.surely_fits(seen.node, [*left, victim]):
+        elif attempt.surely_fits(event.node, [*remaining, victim]):
             yield (
-                f"{seen.sentence()}, although the preemptor would fit without evicting pod "
+                f"{event.sentence()}, although the preemptor would fit without evicting pod "
                 f"{key_of(victim[0])}"
             )
 
@@ -118,50 +118,56 @@ victims.
     source="preemption.go: pickOneNodeForPreemption",
     sees=(MakesRoom,),
 )
-def preemption_picks_lowest_cost_node(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
+def preemption_picks_lowest_cost_node(
+    nothing: None, event: MakesRoom
+) -> Generator[str, None, None]:
     """The scheduler preempts on the cheapest node: fewest budget violations, then lowest
     priorities.
 
     On that node, it spares the pods that a budget protects first, and then the most important.
     """
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
+    pod = event.view.get(Pod, event.pod)
+    if pod is None or len(event.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
         return
-    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
+    attempt = SchedulingAttempt(event.view, event.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return
-    known = PodDisruptionBudget.kind in seen.view.kinds
-    budgets = seen.view.list(PodDisruptionBudget) if known else ()
-    chosen_cost = preemption_cost(attempt, seen.node, budgets, seen.victims)
+    has_budgets = PodDisruptionBudget.kind in event.view.kinds
+    budgets = event.view.list(PodDisruptionBudget) if has_budgets else ()
+    chosen_cost = preemption_cost(attempt, event.node, budgets, event.victims)
     is_sampled = attempt.setting("min_candidate_nodes_absolute", 100) < len(attempt.nodes)
     costs = {
         name: preemption_cost(attempt, name, budgets)
         for name in attempt.nodes
-        if name == seen.node or can_preemption_help(attempt, name)
+        if name == event.node or can_preemption_help(attempt, name)
     }
     if is_sampled or (budgets and attempt.setting("release") == "1.20"):
         # Of other nodes, only one without a violation must be preferred to one that has any.
         violations = chosen_cost[0] if chosen_cost else 0
-        costs = {k: e for k, e in costs.items() if k == seen.node or (e and e[0] == 0 < violations)}
+        costs = {
+            k: e for k, e in costs.items() if k == event.node or (e and e[0] == 0 < violations)
+        }
     for name, other in costs.items():
         if other is not None and (chosen_cost is None or other < chosen_cost):
             yield (
-                f"{seen.sentence()}, although preempting on node {name} is cheaper: {other} "
+                f"{event.sentence()}, although preempting on node {name} is cheaper: {other} "
                 f"versus {chosen_cost} (compared in order: PodDisruptionBudget violations, "
                 "highest victim priority, sum of priorities, number of victims, start time)"
             )
 
 
 def can_preemption_help(attempt: SchedulingAttempt, name: str) -> bool:
-    """Return whether the pod fits on the node once all pods of lower priority there are gone.
+    """Return whether the pod fits on node ``name`` without its pods of lower priority.
 
     Preemption does not resolve unmet pod affinity or a lack of volumes.
     """
     pod, node = attempt.pod, attempt.nodes[name]
-    stay = [e for e in attempt.placed if e[1] != name or e[0].spec.priority >= pod.spec.priority]
+    remaining = [
+        e for e in attempt.placed if e[1] != name or e[0].spec.priority >= pod.spec.priority
+    ]
     return (
-        len(stay) < len(attempt.placed)
-        and attempt.surely_fits(name, stay)
+        len(remaining) < len(attempt.placed)
+        and attempt.surely_fits(name, remaining)
         and attempt.is_certain(name)
         and not violates_pod_affinity(pod, node, attempt.nodes, attempt.placed, attempt.namespaces)
         and not (attempt.storage and unbound_claims(attempt.storage, pod))
@@ -198,14 +204,20 @@ def choose_victims(
     As many pods as possible are reprieved: first those that would violate a budget, and within each
     group by descending priority. ``fits`` says whether the preemptor fits beside some pods.
     """
-    least = pod.spec.priority
-    candidates = [each for each, on in placed if on == name and each.spec.priority < least]
-    stay = [(each, on) for each, on in placed if on != name or each.spec.priority >= least]
+    priority = pod.spec.priority
+    candidates = [
+        each for each, node_name in placed if node_name == name and each.spec.priority < priority
+    ]
+    remaining = [
+        (each, node_name)
+        for each, node_name in placed
+        if node_name != name or each.spec.priority >= priority
+    ]
     candidates.sort(key=lambda each: (-each.spec.priority, _start_time(each)))
     violating, victims = _pods_violating_budgets(candidates, budgets), []
     for each in sorted(candidates, key=lambda e: key_of(e) not in violating):
-        if fits([*stay, (each, name)]):
-            stay.append((each, name))
+        if fits([*remaining, (each, name)]):
+            remaining.append((each, name))
         else:
             victims.append(each)
     return victims, violating
@@ -219,6 +231,7 @@ def cost_of_victims(victims: Sequence[Pod], violating: Container[str]) -> Preemp
     return (
         sum(key_of(each) in violating for each in victims),
         highest,
+        # The offset keeps a victim of negative priority from lowering the sum.
         sum(each.spec.priority - MIN_PRIORITY for each in victims),
         len(victims),
         -min(_start_time(each) for each in victims if each.spec.priority == highest),
@@ -234,9 +247,11 @@ def _victims_charged_to(budget: PodDisruptionBudget, pods: Sequence[Pod]) -> lis
     """Return the pods whose preemption the scheduler counts against the budget."""
     if budget.spec.selector in (None, LabelSelector()):
         return []
-    awaited = budget.status.disrupted_pods
+    disrupted = budget.status.disrupted_pods
     covered = pods_covered_by(budget, pods)
-    return [each for each in covered if each.metadata.labels and each.metadata.name not in awaited]
+    return [
+        each for each in covered if each.metadata.labels and each.metadata.name not in disrupted
+    ]
 
 
 def _pods_violating_budgets(
@@ -268,8 +283,8 @@ class Nomination:
     by=(SCHEDULER_PROCESS,),
 )
 def preemption_reserves_freed_capacity(
-    rooms: FrozenMap[str, Nomination],
-    seen: MakesRoom | ReconcileBegan | Notified | Asked | Reserves,
+    nominations: FrozenMap[str, Nomination],
+    step: MakesRoom | ReconcileBegan | Notified | Asked | Reserves,
 ) -> Generator[str, None, FrozenMap[str, Nomination]]:
     """Capacity freed for a preemptor is not given to a pod of equal or lower priority.
 
@@ -277,43 +292,49 @@ def preemption_reserves_freed_capacity(
     changes or clears it (``UpdateNominatedPod``). After that, the scheduler's own nominations
     apply.
     """
-    if isinstance(seen, Notified):
-        for event in seen.events:
-            if event.kind == Pod.kind and event.key in rooms and event.old is not None:
-                was, now = (each.status.nominated_node_name for each in (event.old, event.obj))
-                if (was or now) and now != rooms[event.key].node:
-                    rooms = rooms.discard(event.key)
-        return rooms
-    if isinstance(seen, MakesRoom):
-        pod = seen.view.get(Pod, seen.pod)
+    if isinstance(step, Notified):
+        for event in step.events:
+            if event.kind == Pod.kind and event.key in nominations and event.old is not None:
+                old_node, new_node = (
+                    each.status.nominated_node_name for each in (event.old, event.obj)
+                )
+                if (old_node or new_node) and new_node != nominations[event.key].node:
+                    nominations = nominations.discard(event.key)
+        return nominations
+    if isinstance(step, MakesRoom):
+        pod = step.view.get(Pod, step.pod)
         if pod is None:
-            return rooms
-        least = pod.spec.priority
-        gone = [k for k, each in rooms.items() if each.node == seen.node and each.priority < least]
-        for key in gone:
-            rooms = rooms.discard(key)
-        return rooms.set(seen.pod, Nomination(pod.metadata.uid, least, seen.node))
-    if isinstance(seen, ReconcileBegan):
-        return rooms.discard(str(seen.key)) if seen.key in rooms else rooms
-    choice, view, memory = scheduling_decision(seen), seen.view, seen.memory
+            return nominations
+        priority = pod.spec.priority
+        displaced = [
+            k
+            for k, each in nominations.items()
+            if each.node == step.node and each.priority < priority
+        ]
+        for key in displaced:
+            nominations = nominations.discard(key)
+        return nominations.set(step.pod, Nomination(pod.metadata.uid, priority, step.node))
+    if isinstance(step, ReconcileBegan):
+        return nominations.discard(str(step.key)) if step.key in nominations else nominations
+    choice, view, memory = scheduling_decision(step), step.view, step.memory
     if choice is None:
-        return rooms
+        return nominations
     request = Bind(*choice)
     bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
-    if bound is None or node is None or not (rooms or memory.nominated):
-        return rooms
+    if bound is None or node is None or not (nominations or memory.nominated):
+        return nominations
     attempt = SchedulingAttempt(view, memory, bound)
     placed = attempt.placed
     expected = list(attempt.nominated)
-    known = {key_of(each) for each, _ in (*placed, *expected)}
-    for key, kept in rooms.items():
+    counted = {key_of(each) for each, _ in (*placed, *expected)}
+    for key, nomination in nominations.items():
         waiting = view.get(Pod, key)
-        if waiting is None or waiting.metadata.uid != kept.uid or waiting.spec.node_name:
+        if waiting is None or waiting.metadata.uid != nomination.uid or waiting.spec.node_name:
             continue
         # A scheduler that has restarted since knows the nomination only from the pod's status.
-        waits = key in memory.failed and key not in known and key != request.key
-        if waits and kept.priority >= bound.spec.priority:
-            expected.append((waiting, kept.node))
+        waits = key in memory.failed and key not in counted and key != request.key
+        if waits and nomination.priority >= bound.spec.priority:
+            expected.append((waiting, nomination.node))
     name = request.node_name
     nominees = [each for each in expected if each[1] == name]
     without_nominees = SchedulingAttempt(view, evolve(memory, nominated=FrozenMap()), bound)
@@ -321,15 +342,15 @@ def preemption_reserves_freed_capacity(
     if why is not None and without_nominees.find_conflict(name) is None:
         preemptors = ", ".join(key_of(each) for each, _ in nominees)
         yield (
-            f"{seen.sentence()}, which takes capacity that preemption freed for the nominated pod "
+            f"{step.sentence()}, which takes capacity that preemption freed for the nominated pod "
             f"{preemptors}: {why}"
         )
-    return rooms
+    return nominations
 
 
 @frozen
 class AllSubjectsExcept:
-    """An excuse for every subject except these ``keys``."""
+    """A value for ``unless=`` that exempts every object except those with these ``keys``."""
 
     keys: frozenset[str] = frozenset()
 
@@ -337,23 +358,23 @@ class AllSubjectsExcept:
         return key not in self.keys
 
 
-def _has_no_better_node(seen: MakesRoom) -> bool:
+def _has_no_better_node(event: MakesRoom) -> bool:
     """Return whether the preemption had no node on which it would surely violate no budget.
 
     It also holds if the scheduler does not count a victim against a budget that covers it.
     """
-    view = seen.view
-    pod = view.get(Pod, seen.pod)
+    view = event.view
+    pod = view.get(Pod, event.pod)
     budgets = view.list(PodDisruptionBudget) if PodDisruptionBudget.kind in view.kinds else ()
     if pod is None or not budgets:
         return False
-    victims = [each for key in seen.victims if (each := view.get(Pod, key)) is not None]
+    victims = [each for key in event.victims if (each := view.get(Pod, key)) is not None]
     if any(
         _victims_charged_to(each, victims) != list(pods_covered_by(each, victims))
         for each in budgets
     ):
         return True
-    attempt = SchedulingAttempt(view, seen.memory, pod)
+    attempt = SchedulingAttempt(view, event.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return True
     helpful = (name for name in attempt.nodes if can_preemption_help(attempt, name))
@@ -375,11 +396,11 @@ def budgets_exceeded_by(seen: MakesRoom) -> list[PodDisruptionBudget]:
 
 @ghost("kube", start=lambda plane: AllSubjectsExcept(), sees=(MakesRoom,))
 def budgets_cannot_be_kept(
-    excused: AllSubjectsExcept, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+    excused: AllSubjectsExcept, before: ControlPlane, event: MakesRoom, after: ControlPlane
 ) -> AllSubjectsExcept:
     """The victims of preemptions that could not keep their budgets, or saw outdated ones."""
-    if budgets_exceeded_by(seen) and not _has_no_better_node(seen):
-        return AllSubjectsExcept(excused.keys.union(seen.victims))
+    if budgets_exceeded_by(event) and not _has_no_better_node(event):
+        return AllSubjectsExcept(excused.keys.union(event.victims))
     return excused
 
 
@@ -389,6 +410,7 @@ def budgets_cannot_be_kept(
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,)),
+    # Anomaly F7: preemption violates a budget if there are no other victims.
     anomaly="F7",
     unless=budgets_cannot_be_kept,
 )
@@ -399,16 +421,18 @@ def preemption_respects_pdbs(
 
     Kubernetes only prefers victims whose eviction violates no budget.
     """
-    for seen in observed:
+    for event in observed:
         for budget in after.objects(PodDisruptionBudget.kind):
-            if count_healthy(pods_covered_by(budget, (seen.before,)), {}, seen.at):
-                left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
-                if left < (least := desired_healthy(budget, budget.status.expected_pods)):
+            if count_healthy(pods_covered_by(budget, (event.before,)), {}, event.at):
+                healthy = count_healthy(
+                    pods_covered_by(budget, after.objects(Pod.kind)), {}, event.at
+                )
+                if healthy < (required := desired_healthy(budget, budget.status.expected_pods)):
                     yield with_subject(
-                        seen.key,
-                        f"{seen.by} preempts pod {seen.key} and leaves "
-                        f"{format_count(left, 'ready pod')}, but PodDisruptionBudget "
-                        f"{key_of(budget)} requires {least}",
+                        event.key,
+                        f"{event.by} preempts pod {event.key} and leaves "
+                        f"{format_count(healthy, 'ready pod')}, but PodDisruptionBudget "
+                        f"{key_of(budget)} requires {required}",
                     )
 
 

@@ -31,6 +31,7 @@ LOOP_THRESHOLD = 3
 """Repetitions after which evictions for the same reason count as an endless loop."""
 
 PreemptionVictims = frozenset[tuple[str, int, str, int]]
+"""The (owner UID, priority, node, position in the order of deletions) of each victim."""
 
 
 @frozen
@@ -57,11 +58,11 @@ def record_preemption(so_far: PreemptionCascade, seen: MakesRoom) -> tuple[Preem
     if pod is None:
         return so_far, 0
     depth = so_far.driven_out.get(_owner_and_priority(pod), 0) + 1
-    driven_out = so_far.driven_out
+    depths = so_far.driven_out
     for victim in filter(None, (seen.view.get(Pod, key) for key in seen.victims)):
-        driven_out = driven_out.set(_owner_and_priority(victim), depth)
+        depths = depths.set(_owner_and_priority(victim), depth)
     priorities = so_far.priorities | {pod.spec.priority}
-    return evolve(so_far, driven_out=driven_out, priorities=priorities), depth
+    return evolve(so_far, driven_out=depths, priorities=priorities), depth
 
 
 @history(
@@ -71,32 +72,32 @@ def record_preemption(so_far: PreemptionCascade, seen: MakesRoom) -> tuple[Preem
     sees=(MakesRoom,),
 )
 def preemption_chain_bounded_by_priority_levels(
-    so_far: PreemptionCascade, seen: MakesRoom
+    cascade: PreemptionCascade, event: MakesRoom
 ) -> Generator[str, None, PreemptionCascade]:
     """A chain of preemptions is no longer than the number of distinct preemptor priorities.
 
     In a chain, each preemptor replaces a victim of the previous preemption.
     """
-    so_far, depth = record_preemption(so_far, seen)
-    if depth > len(so_far.priorities):
+    cascade, depth = record_preemption(cascade, event)
+    if depth > len(cascade.priorities):
         yield (
-            f"{seen.sentence()}: this is preemption {depth} in a chain, but the number of "
-            f"distinct preemptor priorities is only {len(so_far.priorities)}"
+            f"{event.sentence()}: this is preemption {depth} in a chain, but the number of "
+            f"distinct preemptor priorities is only {len(cascade.priorities)}"
         )
-    return so_far
+    return cascade
 
 
 @ghost("kube", start=lambda plane: False, sees=(MakesRoom,))
 def a_lower_priority_pod_is_placed(
-    found: bool, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+    previous: bool, before: ControlPlane, event: MakesRoom, after: ControlPlane
 ) -> bool:
     """Whether the last preemptor outranked a pod on its node, so that it could preempt."""
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None or not seen.victims:
-        return found
+    pod = event.view.get(Pod, event.pod)
+    if pod is None or not event.victims:
+        return previous
     return any(
-        node == seen.node and each.spec.priority < pod.spec.priority
-        for each, node in SchedulingAttempt(seen.view, seen.memory, pod).placed
+        node == event.node and each.spec.priority < pod.spec.priority
+        for each, node in SchedulingAttempt(event.view, event.memory, pod).placed
     )
 
 
@@ -108,10 +109,10 @@ def a_lower_priority_pod_is_placed(
     only=Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,)),
 )
 def preemption_victims(
-    victims: PreemptionVictims, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+    victims: PreemptionVictims, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> PreemptionVictims:
     """The owner UID, priority and node of each pod that a scheduler has deleted, and its rank."""
-    return victims | {(*_owner_and_priority(seen.obj), seen.obj.spec.node_name, len(victims))}
+    return victims | {(*_owner_and_priority(event.obj), event.obj.spec.node_name, len(victims))}
 
 
 @transition(
@@ -121,6 +122,7 @@ def preemption_victims(
     of=(Pod.kind,),
     only=Only(writers=(SCHEDULER_PROCESS,)),
     ghosts=(preemption_victims,),
+    # Anomaly F11: one high-priority pod causes the preemption of pods of two lower priorities.
     anomaly="F11",
     unless=a_lower_priority_pod_is_placed,
 )
@@ -139,8 +141,8 @@ def preemption_does_not_cascade(
         node, identity = pod.status.nominated_node_name, _owner_and_priority(pod)
         ranks = [rank for *victim, _, rank in victims if tuple(victim) == identity] if node else []
         if ranks and any(
-            on == node and priority < pod.spec.priority and rank > min(ranks)
-            for _, priority, on, rank in victims
+            node_name == node and priority < pod.spec.priority and rank > min(ranks)
+            for _, priority, node_name, rank in victims
         ):
             yield (
                 f"the preemption cascades: pod {key_of(pod)} preempts pods on node {node}, but is "
@@ -150,9 +152,12 @@ def preemption_does_not_cascade(
 
 @frozen
 class PreemptorHistory:
-    """What each preemptor's last decision ``relied_on``, and the keys of those ``overtaken``.
+    """The last preemption of each preemptor. As a container, it holds ``overtaken``.
 
-    With the premises of a decision go the keys of the pods that were on its node then.
+    - ``relied_on``: by preemptor key, the inputs of its last decision, and the keys of the pods
+      that were on its node then.
+    - ``overtaken``: the keys of the preemptors whose nomination could not protect the freed
+      capacity.
     """
 
     relied_on: FrozenMap[str, tuple[Hashable, frozenset[str]]] = FrozenMap()
@@ -169,10 +174,10 @@ def _preemption_inputs(attempt: SchedulingAttempt, node: str, victims: Sequence[
     """
     pod = attempt.pod
     others = (
-        (each, on)
-        for each, on in (*attempt.placed, *attempt.nominated)
+        (each, node_name)
+        for each, node_name in (*attempt.placed, *attempt.nominated)
         if not is_deleting(each) and key_of(each) not in victims
-        if on != node
+        if node_name != node
         or each.spec.priority >= pod.spec.priority
         or each.spec.scheduler_name != pod.spec.scheduler_name
         or not each.status.conditions  # not bound by a scheduler
@@ -194,7 +199,7 @@ def _preemption_inputs(attempt: SchedulingAttempt, node: str, victims: Sequence[
     only=Only(verbs=("created",)),
 )
 def a_preemption_was_overtaken(
-    known: PreemptorHistory, before: ControlPlane, seen: MakesRoom | ApiEvent, after: ControlPlane
+    state: PreemptorHistory, before: ControlPlane, event: MakesRoom | ApiEvent, after: ControlPlane
 ) -> PreemptorHistory:
     """The preemptors whose room a nomination did not protect between two of their preemptions.
 
@@ -202,28 +207,30 @@ def a_preemption_was_overtaken(
     Nor against pods that were already there: a lagging cache can still show earlier victims. Nor
     against pods that are created with a nodeName.
     """
-    if isinstance(seen, ApiEvent):
-        is_bypass = known.relied_on and seen.obj.spec.node_name
+    if isinstance(event, ApiEvent):
+        skips_scheduler = state.relied_on and event.obj.spec.node_name
         return (
-            PreemptorHistory(overtaken=known.overtaken.union(known.relied_on))
-            if is_bypass
-            else known
+            PreemptorHistory(overtaken=state.overtaken.union(state.relied_on))
+            if skips_scheduler
+            else state
         )
-    pod = seen.view.get(Pod, seen.pod)
-    if pod is None or seen.pod in known:
-        return known
-    attempt, last = SchedulingAttempt(seen.view, seen.memory, pod), known.relied_on.get(seen.pod)
+    pod = event.view.get(Pod, event.pod)
+    if pod is None or event.pod in state:
+        return state
+    attempt, last = SchedulingAttempt(event.view, event.memory, pod), state.relied_on.get(event.pod)
     if last is not None and (
-        last[0] != _preemption_inputs(attempt, seen.node, ())
-        or last[1].issuperset(seen.victims)
-        or not attempt.is_certain(seen.node)
+        last[0] != _preemption_inputs(attempt, event.node, ())
+        or last[1].issuperset(event.victims)
+        or not attempt.is_certain(event.node)
         or after.config.controller_replicas > 1
         or was_fault_injected(after, "crash process", "refuse write", "lose answer")
     ):
-        return PreemptorHistory(known.relied_on.discard(seen.pod), known.overtaken | {seen.pod})
-    premises = _preemption_inputs(attempt, seen.node, seen.victims)
-    present = frozenset(key_of(each) for each, on in attempt.placed if on == seen.node)
-    return PreemptorHistory(known.relied_on.set(seen.pod, (premises, present)), known.overtaken)
+        return PreemptorHistory(state.relied_on.discard(event.pod), state.overtaken | {event.pod})
+    inputs = _preemption_inputs(attempt, event.node, event.victims)
+    present = frozenset(
+        key_of(each) for each, node_name in attempt.placed if node_name == event.node
+    )
+    return PreemptorHistory(state.relied_on.set(event.pod, (inputs, present)), state.overtaken)
 
 
 @history(
@@ -231,22 +238,24 @@ def a_preemption_was_overtaken(
     source="kubernetes/kubernetes issue 130429",
     start=FrozenMap(),
     sees=(MakesRoom,),
+    # Anomaly F9: one scheduler preempts, and another binds the replacement to the freed capacity.
     anomaly="F9",
     unless=a_preemption_was_overtaken,
 )
 def preemption_does_not_repeat_endlessly(
-    victims: FrozenMap[str, frozenset[str]], seen: MakesRoom
+    victims: FrozenMap[str, frozenset[str]], event: MakesRoom
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
     """The scheduler does not keep preempting new victims for the same pod.
 
     Kubernetes reserves freed capacity only within one scheduler, and not against pods of higher
     priority.
     """
-    so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
-    if len(so_far) >= LOOP_THRESHOLD:
+    # One victim of each preemption is enough to count the repetitions.
+    pod_victims = victims.get(event.pod, frozenset()) | set(event.victims[:1])
+    if len(pod_victims) >= LOOP_THRESHOLD:
         yield with_subject(
-            seen.pod,
-            f"{seen.sentence()}: preemption loop for pod {seen.pod} (victims so far: "
-            f"{', '.join(sorted(so_far))})",
+            event.pod,
+            f"{event.sentence()}: preemption loop for pod {event.pod} (victims so far: "
+            f"{', '.join(sorted(pod_victims))})",
         )
-    return victims.set(seen.pod, so_far)
+    return victims.set(event.pod, pod_victims)

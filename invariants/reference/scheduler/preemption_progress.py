@@ -28,7 +28,10 @@ from wavetank.invariants.reference.oracle.scheduling_cycle import (
     SchedulingAttempt,
 )
 from wavetank.invariants.reference.scheduler.preemption import can_preemption_help
-from wavetank.invariants.reference.scheduler.requeueing import cached_pod, pending_last_victim
+from wavetank.invariants.reference.scheduler.requeueing import (
+    pending_last_victim,
+    scheduler_cached_pod,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -84,44 +87,51 @@ def unschedulable_pod_preempts_or_loses_nomination(
     It does not preempt if its preemptionPolicy is Never, if its profile disables preemption, or
     while its earlier victims are being deleted or terminating. Meanwhile it stays nominated.
     """
-    seen, made = observed[0], [each for each in observed if isinstance(each, MakesRoom)]
-    if not isinstance(seen, ReconcileBegan) or not is_scheduler(seen.process):
+    event, preemptions = observed[0], [each for each in observed if isinstance(each, MakesRoom)]
+    if not isinstance(event, ReconcileBegan) or not is_scheduler(event.process):
         return
-    key, memory = str(seen.key), after.processes[seen.process].memory
-    failed, pod = memory.failed.get(key), seen.view.get(Pod, key)
-    if not pod or not failed or failed.is_error or failed is seen.memory.failed.get(key):
+    key, memory = str(event.key), after.processes[event.process].memory
+    failed, pod = memory.failed.get(key), event.view.get(Pod, key)
+    if not pod or not failed or failed.is_error or failed is event.memory.failed.get(key):
         return
-    if seen.memory.preempting.get(key) == pod.metadata.uid:
-        yield f"{seen.sentence()} again, while its preemption has yet to reach the last victim"
-    if victim := pending_last_victim(seen):
-        yield f"{seen.sentence()} again, while it is still deleting its victim {victim}"
-    if made and key in after.processes[seen.process].queue:
-        yield f"{made[0].sentence()}, and requeues the pod before any of them is gone"
-    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
+    if event.memory.preempting.get(key) == pod.metadata.uid:
+        yield f"{event.sentence()} again, while its preemption has yet to reach the last victim"
+    if victim := pending_last_victim(event):
+        yield f"{event.sentence()} again, while it is still deleting its victim {victim}"
+    if preemptions and key in after.processes[event.process].queue:
+        yield f"{preemptions[0].sentence()}, and requeues the pod before any of them is gone"
+    attempt = SchedulingAttempt(event.view, event.memory, pod)
     is_allowed = attempt.is_enabled("post_filter", "DefaultPreemption")
     if not is_allowed or pod.spec.rest.get("preemptionPolicy") == "Never":
-        if made:
-            yield f"{made[0].sentence()}, although the pod's policy or profile forbids preemption"
+        if preemptions:
+            yield (
+                f"{preemptions[0].sentence()}, although the "
+                f"pod's policy or profile forbids preemption"
+            )
         return
-    if len(seen.view.cache(Node)) > MAX_CHECKED_NODES or memory.plugins:
+    if len(event.view.cache(Node)) > MAX_CHECKED_NODES or memory.plugins:
         return
     nominated, victims = pod.status.nominated_node_name, _terminating_victims(attempt)
     if victims and can_preemption_help(attempt, nominated):
-        if made:
-            yield f"{made[0].sentence()}, although its victim {victims[0]} is still terminating"
-        elif memory.nominated.get(key) != seen.memory.nominated.get(key):
+        if preemptions:
+            yield (
+                f"{preemptions[0].sentence()}, although its "
+                f"victim {victims[0]} is still terminating"
+            )
+        elif memory.nominated.get(key) != event.memory.nominated.get(key):
             yield f"pod {key} loses its nomination while its victim {victims[0]} is terminating"
-    elif made:
-        if key not in memory.nominated or memory.nominated[key].node_name != made[0].node:
-            yield f"{made[0].sentence()}, but does not record the nomination"
+    elif preemptions:
+        if key not in memory.nominated or memory.nominated[key].node_name != preemptions[0].node:
+            yield f"{preemptions[0].sentence()}, but does not record the nomination"
     elif not victims or attempt.find_conflict(nominated) in (
         UNTOLERATED_TAINT,
         NODE_AFFINITY_NOT_MET,
     ):
-        if helps := [name for name in attempt.nodes if can_preemption_help(attempt, name)]:
+        if candidates := [name for name in attempt.nodes if can_preemption_help(attempt, name)]:
             yield (
-                f"{seen.process} leaves pod {key} unschedulable, although preempting pods of lower "
-                f"priority on node {helps[0]} would make it fit"
+                f"{event.process} leaves pod {key} "
+                f"unschedulable, although preempting pods of lower "
+                f"priority on node {candidates[0]} would make it fit"
             )
         elif key in memory.nominated:
             yield f"pod {key} keeps its nomination, although preemption cannot make it fit"
@@ -152,20 +162,20 @@ class PreemptionRequests:
     by=(SCHEDULER_PROCESS,),
 )
 def preemption_work(
-    work: PreemptionRequests, before: ControlPlane, seen: Any, after: ControlPlane
+    work: PreemptionRequests, before: ControlPlane, event: Any, after: ControlPlane
 ) -> PreemptionRequests:
     """What each preemption must do, and what it has done."""
-    if isinstance(seen, MakesRoom):
-        priority = seen.view.cache(Pod)[seen.pod].obj.spec.priority
-        cached = seen.view.cache(Pod)
-        victims = {(seen.pod, each) for each in seen.victims if not is_deleting(cached[each].obj)}
+    if isinstance(event, MakesRoom):
+        priority = event.view.cache(Pod)[event.pod].obj.spec.priority
+        cached = event.view.cache(Pod)
+        victims = {(event.pod, each) for each in event.victims if not is_deleting(cached[each].obj)}
         if not victims:
             return work
         displaced = {
-            (seen.pod, key)
-            for key, each in seen.memory.nominated.items()
-            if each.node_name == seen.node
-            and seen.view.cache(Pod)[key].obj.spec.priority < priority
+            (event.pod, key)
+            for key, each in event.memory.nominated.items()
+            if each.node_name == event.node
+            and event.view.cache(Pod)[key].obj.spec.priority < priority
         }
         undone = work.undone | victims | displaced
         return evolve(
@@ -174,32 +184,35 @@ def preemption_work(
             displaced=work.displaced | displaced,
             undone=undone,
         )
-    if not work.victims or not is_scheduler(seen.process):
+    if not work.victims or not is_scheduler(event.process):
         return work
-    if isinstance(seen, ReconcileBegan):
-        running = before.processes[seen.process].running.values()
+    if isinstance(event, ReconcileBegan):
+        running = before.processes[event.process].running.values()
         undone = work.undone
-        if not any(each.key == seen.key for each in running):  # lost in a restart
-            undone = frozenset(each for each in undone if each[0] != seen.key)
-        return evolve(work, undone=undone, failed=work.failed - {seen.key})
-    request = seen.request
+        if not any(each.key == event.key for each in running):  # lost in a restart
+            undone = frozenset(each for each in undone if each[0] != event.key)
+        return evolve(work, undone=undone, failed=work.failed - {event.key})
+    request = event.request
     if not isinstance(request, Get | UpdateStatus | Delete):
         return work
     target = key_of(request.obj) if isinstance(request, UpdateStatus) else request.key
-    if isinstance(seen, Asked):
-        pair = str(seen.key), target
+    if isinstance(event, Asked):
+        pair = str(event.key), target
         is_done = isinstance(request, Delete) or pair in work.displaced
         return evolve(work, undone=work.undone - {pair}) if is_done else work
-    if seen.response.ok:
-        is_marked = isinstance(seen.response.obj, Pod) and _is_preempted(seen.response.obj)
+    if event.response.ok:
+        is_marked = isinstance(event.response.obj, Pod) and _is_preempted(event.response.obj)
         return evolve(work, marked=work.marked | {target}) if is_marked else work
-    if seen.response.code == 409:
+    if event.response.code == 409:
         return work
-    was, now = (each.processes[seen.process].running for each in (before, after))
-    keys = {str(each.key) for number, each in was.items() if now.get(number) is not each}
+    old_running, new_running = (each.processes[event.process].running for each in (before, after))
+    # The preemptors whose program advanced in this step, and so received this error.
+    keys = {
+        str(each.key) for number, each in old_running.items() if new_running.get(number) is not each
+    }
     given_up = {(key, target) for key in keys}
     given_up &= work.victims if isinstance(request, Delete) else work.undone
-    if seen.response.code == 404:
+    if event.response.code == 404:
         return evolve(work, undone=work.undone - given_up)
     failed = {key for key, _ in given_up}
     undone = frozenset(each for each in work.undone if each[0] not in failed)
@@ -226,34 +239,34 @@ def preemption_marks_and_deletes_exactly_victims(
     preemptor back, and requeues it if a request has failed, after which it may spare the other
     victims. A victim that is already terminating gets no request.
     """
-    for seen in observed:
-        if not is_scheduler(seen.process):
+    for event in observed:
+        if not is_scheduler(event.process):
             continue
-        key, process = str(seen.key), after.processes[seen.process]
+        key, process = str(event.key), after.processes[event.process]
         if process.memory.plugins or after.config.controller_replicas > 1:
             continue  # the ghost variable does not distinguish two leaders
-        if isinstance(seen, Asked):
-            request = seen.request
+        if isinstance(event, Asked):
+            request = event.request
             if isinstance(request, Delete) and (key, request.key) not in work.victims:
-                yield f"{seen.sentence()}, which is not a live victim of pod {key}"
+                yield f"{event.sentence()}, which is not a live victim of pod {key}"
             elif isinstance(request, Delete) and request.key not in work.marked:
-                yield f"{seen.sentence()} without adding the DisruptionTarget condition"
+                yield f"{event.sentence()} without adding the DisruptionTarget condition"
             elif isinstance(request, UpdateStatus) and (other := key_of(request.obj)) != key:
                 is_affected = (key, other) in work.victims | work.displaced
                 if not is_affected:
-                    yield f"{seen.sentence()}, which pod {key} need not delete or displace"
+                    yield f"{event.sentence()}, which pod {key} need not delete or displace"
         elif work.victims and not any(each.key == key for each in process.running.values()):
             for other in sorted(other for owner, other in work.undone if owner == key):
-                what = (
+                task = (
                     "delete victim" if (key, other) in work.victims else "clear the nomination of"
                 )
                 yield (
-                    f"{seen.process} ends the preemption for pod {key}, but did not {what} {other}"
+                    f"{event.process} ends the preemption for pod {key}, but did not {task} {other}"
                 )
             if key in process.memory.preempting:
-                yield f"{seen.process} still holds pod {key} back after its preemption"
+                yield f"{event.process} still holds pod {key} back after its preemption"
             if key in work.failed and key not in process.queue:
-                yield f"{seen.process} does not requeue pod {key} after failing to delete a victim"
+                yield f"{event.process} does not requeue pod {key} after failing to delete a victim"
 
 
 @transition(
@@ -269,24 +282,24 @@ def scheduler_nomination_matches_pod_status(
 
     A nomination that is not in the status yet survives other updates of the pod.
     """
-    for seen in observed:
-        if seen.stream != Pod.kind or not is_scheduler(seen.process):
+    for notified in observed:
+        if notified.stream != Pod.kind or not is_scheduler(notified.process):
             continue
-        was, now = (each.processes[seen.process].memory for each in (before, after))
-        for event in seen.events:
-            pod, old = cached_pod(after, seen.process, event.key), event.old
+        old_memory, memory = (each.processes[notified.process].memory for each in (before, after))
+        for event in notified.events:
+            pod, old = scheduler_cached_pod(after, notified.process, event.key), event.old
             expected = ""
             if pod and not pod.spec.node_name and not is_terminal(pod):
-                is_own = pod.spec.scheduler_name in scheduler_names([now.config])
+                is_own = pod.spec.scheduler_name in scheduler_names([memory.config])
                 expected = pod.status.nominated_node_name if is_own else ""
-                earlier = was.nominated.get(event.key)
+                earlier = old_memory.nominated.get(event.key)
                 is_same = earlier is not None and earlier.uid == pod.metadata.uid
                 if is_same and not expected and old and not old.status.nominated_node_name:
                     expected = earlier.node_name
-            found = getattr(now.nominated.get(event.key), "node_name", "")
+            found = getattr(memory.nominated.get(event.key), "node_name", "")
             if found != expected:
                 yield (
-                    f"{seen.sentence()}, and has pod {event.key} nominated for "
+                    f"{notified.sentence()}, and has pod {event.key} nominated for "
                     f"{found or 'no node'}; expected {expected or 'none'}"
                 )
 
@@ -302,10 +315,13 @@ def pod_nominated_node_name_converges(plane: ControlPlane) -> Iterator[str]:
             pod, memory = plane.object(Pod.kind, key), process.memory
             if not pod or not needs_scheduling(pod) or failed.is_error or key in memory.assumed:
                 continue
-            shown = pod.status.nominated_node_name
-            if shown != getattr(memory.nominated.get(key), "node_name", ""):
-                yield f"pod {key} has nominatedNodeName={shown!r}, which {name} has since changed"
+            reported = pod.status.nominated_node_name
+            if reported != getattr(memory.nominated.get(key), "node_name", ""):
+                yield (
+                    f"pod {key} has nominatedNodeName={reported!r}, which {name} has since changed"
+                )
             reasons = [(each.type, each.status, each.reason) for each in pod.status.conditions]
+            # ``tells``: the scheduler is configured to write this condition.
             if memory.tells and ("PodScheduled", "False", "Unschedulable") not in reasons:
                 yield f"pod {key} is unschedulable, but lacks the condition PodScheduled=False"
 
@@ -324,18 +340,20 @@ def scheduler_updates_status_from_stored_pod(
 
     Patches are exempt: upstream's has no precondition, so it may rest on an older version.
     """
-    for seen in observed:
-        was, now = seen.before.status, seen.obj.status
-        written = {each.type: each for each in now.conditions}
-        for old in was.conditions:
+    for event in observed:
+        old_status, status = event.before.status, event.obj.status
+        written = {each.type: each for each in status.conditions}
+        for old in old_status.conditions:
             new = written.get(old.type)
             if new is None:
-                yield f"{seen.sentence()}: it removes the condition {old.type}"
+                yield f"{event.sentence()}: it removes the condition {old.type}"
             elif new.status == old.status and new.last_transition_time != old.last_transition_time:
-                yield f"{seen.sentence()}: it resets the lastTransitionTime of {old.type}"
-        if not seen.before.spec.node_name:
+                yield f"{event.sentence()}: it resets the lastTransitionTime of {old.type}"
+        if not event.before.spec.node_name:
             continue
-        if now.nominated_node_name not in ("", was.nominated_node_name):
-            yield f"{seen.sentence()}: the pod is bound, but gets a nominatedNodeName"
-        if any(e.reason == "Unschedulable" for e in set(now.conditions) - set(was.conditions)):
-            yield f"{seen.sentence()}: the pod is bound, but is marked Unschedulable"
+        if status.nominated_node_name not in ("", old_status.nominated_node_name):
+            yield f"{event.sentence()}: the pod is bound, but gets a nominatedNodeName"
+        if any(
+            e.reason == "Unschedulable" for e in set(status.conditions) - set(old_status.conditions)
+        ):
+            yield f"{event.sentence()}: the pod is bound, but is marked Unschedulable"

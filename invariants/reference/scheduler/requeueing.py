@@ -48,7 +48,7 @@ def pending_last_victim(seen: ReconcileBegan) -> str:
     return key if victim and victim.metadata.deletion_timestamp is None else ""
 
 
-def cached_pod(plane: ControlPlane, process: Any, key: Any) -> Pod | None:
+def scheduler_cached_pod(plane: ControlPlane, process: Any, key: Any) -> Pod | None:
     """Return the pod with this key in a scheduler's cache, or None."""
     cached = plane.informers[Pod.kind][process].objects.get(key)
     return None if cached is None else cached.obj
@@ -58,26 +58,26 @@ def _lacks_queueing_hint(
     event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memory: Any
 ) -> bool:
     """Return whether the event may help a pod that these plugins rejected, yet has no hint."""
-    was, now = event.old, None if event.type == "DELETED" else event.obj
+    old, new = event.old, None if event.type == "DELETED" else event.obj
     by_spread, by_affinity = "PodTopologySpread" in plugins, "InterPodAffinity" in plugins
     if event.kind == Pod.kind:
-        if not was or not now or was.metadata.uid != now.metadata.uid:
+        if not old or not new or old.metadata.uid != new.metadata.uid:
             return False
-        assumed = None if was.spec.node_name else memory.assumed.get(event.key)
-        if assumed and (now.spec.node_name or assumed.node_name) != assumed.node_name:
+        assumed = None if old.spec.node_name else memory.assumed.get(event.key)
+        if assumed and (new.spec.node_name or assumed.node_name) != assumed.node_name:
             return True
         is_expected = assumed or event.key in memory.nominated
-        is_relabelled = was.metadata.labels != now.metadata.labels
+        is_relabelled = old.metadata.labels != new.metadata.labels
         if is_expected and is_relabelled and (by_spread or by_affinity):
             return True
-        is_shown = was.spec.node_name or was.status.nominated_node_name
-        if is_expected and not is_shown and pod_requests(was) != pod_requests(now):
+        is_placed = old.spec.node_name or old.status.nominated_node_name
+        if is_expected and not is_placed and pod_requests(old) != pod_requests(new):
             return True
-        return is_deleting(now) and not is_deleting(was) and by_spread
+        return is_deleting(new) and not is_deleting(old) and by_spread
     if event.kind == Node.kind:
-        if not was or not now:
-            return not now and "VolumeRestrictions" in plugins
-        changed = {key for key, _ in was.metadata.labels.items() ^ now.metadata.labels.items()}
+        if not old or not new:
+            return not new and "VolumeRestrictions" in plugins
+        changed = {key for key, _ in old.metadata.labels.items() ^ new.metadata.labels.items()}
         terms = (*pod.spec.affinity.pod, *pod.spec.affinity.pod_anti) if pod.spec.affinity else ()
         return by_affinity and bool(changed) and changed.isdisjoint(e.topology_key for e in terms)
     if event.kind == "Namespace":
@@ -86,23 +86,23 @@ def _lacks_queueing_hint(
 
 
 def _ends_unwritten_nomination(before: ControlPlane, after: ControlPlane, name: Any) -> bool:
-    now = after.processes[name].memory.nominated
+    nominated = after.processes[name].memory.nominated
     for key, each in before.processes[name].memory.nominated.items():
-        pod = None if now.get(key) == each else cached_pod(before, name, key)
+        pod = None if nominated.get(key) == each else scheduler_cached_pod(before, name, key)
         if pod and pod.status.nominated_node_name != each.node_name:
             return True
     return False
 
 
 def _frees_a_volume(
-    before: ControlPlane, seen: Notified | ReconcileBegan | ReconcileRan, after: ControlPlane
+    before: ControlPlane, observation: Notified | ReconcileBegan | ReconcileRan, after: ControlPlane
 ) -> bool:
     """Return whether a pod with an unbound claim has left its node, assumption or nomination."""
-    name = seen.process
-    was, now = before.processes[name].memory, after.processes[name].memory
-    keys = [key for key in was.assumed if key not in now.assumed]
-    keys += (key for key, each in was.nominated.items() if now.nominated.get(key) != each)
-    for event in seen.events if isinstance(seen, Notified) else ():
+    name = observation.process
+    old, new = before.processes[name].memory, after.processes[name].memory
+    keys = [key for key in old.assumed if key not in new.assumed]
+    keys += (key for key, each in old.nominated.items() if new.nominated.get(key) != each)
+    for event in observation.events if isinstance(observation, Notified) else ():
         if event.kind == Pod.kind and event.old is not None:
             is_replaced = event.old.metadata.uid != event.obj.metadata.uid
             if event.type == "DELETED" or is_replaced or is_terminal(event.obj):
@@ -110,7 +110,7 @@ def _frees_a_volume(
     if not keys:
         return False
     storage = StorageObjects.of(scheduler_view(after, name))
-    pods = filter(None, (cached_pod(before, name, key) for key in keys))
+    pods = filter(None, (scheduler_cached_pod(before, name, key) for key in keys))
     return any(unbound_claims(storage, each) for each in pods)
 
 
@@ -123,7 +123,7 @@ def _frees_a_volume(
 def waiting_for_the_flush(
     keys: frozenset[str],
     before: ControlPlane,
-    seen: Notified | ReconcileBegan | ReconcileRan,
+    event: Notified | ReconcileBegan | ReconcileRan,
     after: ControlPlane,
 ) -> frozenset[str]:
     """The unschedulable pods for which, since their last attempt, a change has had no hint.
@@ -141,29 +141,29 @@ def waiting_for_the_flush(
     - a pod that was to get a PersistentVolume leaves, or its binding fails;
     - any change while the pod's own preemption holds it back.
     """
-    name = seen.process
+    name = event.process
     if not name.startswith(SCHEDULER_PROCESS) or not is_scheduler(name):
         return keys
-    was, now = before.processes[name].memory, after.processes[name].memory
-    if not now.failed:
+    old, new = before.processes[name].memory, after.processes[name].memory
+    if not new.failed:
         return keys
-    missed = {key for key, each in now.failed.items() if "VolumeBinding" in each.plugins}
-    if missed and not _frees_a_volume(before, seen, after):
+    missed = {key for key, each in new.failed.items() if "VolumeBinding" in each.plugins}
+    if missed and not _frees_a_volume(before, event, after):
         missed = set()
-    if isinstance(seen, ReconcileRan):
+    if isinstance(event, ReconcileRan):
         return keys if missed <= keys else keys | missed
     if _ends_unwritten_nomination(before, after, name):
-        missed = set(now.failed)
-    if isinstance(seen, ReconcileBegan):
-        key = str(seen.key)
-        if key in was.preempting or pending_last_victim(seen):
+        missed = set(new.failed)
+    if isinstance(event, ReconcileBegan):
+        key = str(event.key)
+        if key in old.preempting or pending_last_victim(event):
             missed.add(key)
-        elif now.failed.get(key) is not was.failed.get(key):
+        elif new.failed.get(key) is not old.failed.get(key):
             return (keys | missed) - {key}
     else:
-        for key, failed in now.failed.items():
-            pod = cached_pod(after, name, key)
-            if pod and any(_lacks_queueing_hint(e, pod, failed.plugins, was) for e in seen.events):
+        for key, failed in new.failed.items():
+            pod = scheduler_cached_pod(after, name, key)
+            if pod and any(_lacks_queueing_hint(e, pod, failed.plugins, old) for e in event.events):
                 missed.add(key)
     return keys if missed <= keys else keys | missed
 
@@ -171,7 +171,11 @@ def waiting_for_the_flush(
 def unschedulable_pod_attempts(
     plane: ControlPlane, process: Process, excused: frozenset[str]
 ) -> Iterator[SchedulingAttempt]:
-    """Yield an attempt for each unschedulable pod that only an event or the flush will requeue."""
+    """Yield an attempt for each unschedulable pod that is waiting for an event.
+
+    Only an event or the periodic flush will requeue such a pod. The keys in ``excused`` are
+    skipped.
+    """
     memory, view = process.memory, None
     for key, failed in memory.failed.items():
         is_due = key in process.queue or (failed.until, key) in process.later
@@ -198,15 +202,15 @@ def _fits_without_further_events(attempt: SchedulingAttempt, name: str) -> bool:
     assumed = [each for each in attempt.placed if not each[0].spec.node_name]
     if len(assumed) > MAX_CHECKED_ASSUMED_PODS:
         return False
-    shown = [
+    nominated = [
         (each, each.status.nominated_node_name)
         for each in attempt.view.on_node(Pod, "")
         if each.status.nominated_node_name in attempt.nodes and each is not attempt.pod
     ]
-    return attempt.surely_fits(name, [*attempt.placed, *shown]) and all(
-        attempt.surely_fits(name, [*bound, *some])
+    return attempt.surely_fits(name, [*attempt.placed, *nominated]) and all(
+        attempt.surely_fits(name, [*bound, *subset])
         for size in range(len(assumed) + 1)
-        for some in combinations(assumed, size)
+        for subset in combinations(assumed, size)
     )
 
 
@@ -225,18 +229,18 @@ def scheduler_requeues_pod_once_it_fits(
     excused: frozenset[str],
 ) -> Iterator[str]:
     """An unschedulable pod is requeued as soon as it fits on a node in the scheduler's cache."""
-    seen = observed[-1]
-    if not is_scheduler(seen.process) or not after.processes[seen.process].memory.failed:
+    event = observed[-1]
+    if not is_scheduler(event.process) or not after.processes[event.process].memory.failed:
         return
-    was, now = (each.processes[seen.process].memory for each in (before, after))
-    is_unchanged = was.assumed is now.assumed and was.nominated is now.nominated
-    if is_unchanged and len(observed) == 1 and isinstance(seen, ReconcileRan):
-        excused |= now.failed.keys() - {seen.key}  # an earlier step has checked them
-    for attempt in unschedulable_pod_attempts(after, after.processes[seen.process], excused):
+    old, new = (each.processes[event.process].memory for each in (before, after))
+    is_unchanged = old.assumed is new.assumed and old.nominated is new.nominated
+    if is_unchanged and len(observed) == 1 and isinstance(event, ReconcileRan):
+        excused |= new.failed.keys() - {event.key}  # an earlier step has checked them
+    for attempt in unschedulable_pod_attempts(after, after.processes[event.process], excused):
         for name in attempt.nodes:
             if _fits_without_further_events(attempt, name):
                 yield (
-                    f"{seen.sentence()}; unschedulable pod {key_of(attempt.pod)} now fits on node "
+                    f"{event.sentence()}; unschedulable pod {key_of(attempt.pod)} now fits on node "
                     f"{name}, but is not requeued"
                 )
                 break
@@ -244,17 +248,17 @@ def scheduler_requeues_pod_once_it_fits(
 
 def _is_irrelevant_status_update(event: WatchEvent) -> bool:
     """Return whether the event is a status update of a pod or node that no filter depends on."""
-    was, now = event.old, event.obj
+    old, new = event.old, event.obj
     if event.type != "MODIFIED" or event.kind not in (Pod.kind, Node.kind):
         return False
-    if (was.metadata, was.spec) != (now.metadata, now.spec):
+    if (old.metadata, old.spec) != (new.metadata, new.spec):
         return False
     if event.kind == Node.kind:
-        return bool(was.status.allocatable == now.status.allocatable)
-    if pod_requests(was) != pod_requests(now):
+        return bool(old.status.allocatable == new.status.allocatable)
+    if pod_requests(old) != pod_requests(new):
         return False  # the kubelet reports on a resize (``extractPodScaleDown``)
-    is_same_nomination = was.status.nominated_node_name == now.status.nominated_node_name
-    return is_same_nomination and not is_terminal(now)
+    is_same_nomination = old.status.nominated_node_name == new.status.nominated_node_name
+    return is_same_nomination and not is_terminal(new)
 
 
 @transition(
@@ -271,9 +275,9 @@ def scheduler_does_not_requeue_on_status_updates(
     Otherwise the scheduler's own status writes would retry the pod forever. Nor does a change of
     something that the plugin does not read, such as another pending pod.
     """
-    seen = observed[0]
-    was, now = (each.processes[seen.process] for each in (before, after))
-    if was.queue is now.queue or not is_scheduler(seen.process) or now.memory.plugins:
+    notified = observed[0]
+    old, new = (each.processes[notified.process] for each in (before, after))
+    if old.queue is new.queue or not is_scheduler(notified.process) or new.memory.plugins:
         return
     events = [
         event
@@ -281,33 +285,36 @@ def scheduler_does_not_requeue_on_status_updates(
         for event in each.events
         if not _is_irrelevant_status_update(event)
     ]
-    for key in now.queue[len(was.queue) :]:
-        failed = now.memory.failed.get(key)
-        is_rejected = failed and not failed.is_error and key not in now.memory.assumed
+    for key in new.queue[len(old.queue) :]:
+        failed = new.memory.failed.get(key)
+        is_rejected = failed and not failed.is_error and key not in new.memory.assumed
         if not is_rejected or not failed.plugins:
             continue
         if not events:
-            yield f"{seen.sentence()}, and requeues pod {key}, although only a status has changed"
+            yield (
+                f"{notified.sentence()}, and requeues pod {key}, although only a status has changed"
+            )
         elif not any(
-            e.key == key or _may_affect_plugins(e, failed.plugins, was.memory) for e in events
+            e.key == key or _may_affect_plugins(e, failed.plugins, old.memory) for e in events
         ):
-            yield f"{seen.sentence()}, and requeues pod {key}, which that event cannot help"
+            yield f"{notified.sentence()}, and requeues pod {key}, which that event cannot help"
 
 
 def _may_affect_plugins(event: WatchEvent, plugins: tuple[str, ...], memory: Any) -> bool:
     """Return whether the event changes anything that one of these plugins reads."""
-    was, now = event.old or event.obj, event.obj
+    before, after = event.old or event.obj, event.obj
     if event.kind == Node.kind:
-        old, new = ((e.metadata.labels, e.spec, e.status.allocatable) for e in (was, now))
+        old, new = ((e.metadata.labels, e.spec, e.status.allocatable) for e in (before, after))
         return event.type != "MODIFIED" or old != new
     if {"NodeUnschedulable", "TaintToleration", "NodeAffinity"}.issuperset(plugins):
         return False
     if event.kind != Pod.kind or event.key in memory.assumed:
         return True
-    return bool(was.spec.node_name or now.spec.node_name or was.status.nominated_node_name)
+    return bool(before.spec.node_name or after.spec.node_name or before.status.nominated_node_name)
 
 
 def _backoff_bounds(memory: Any) -> tuple[int, int]:
+    """Return podInitialBackoffSeconds and podMaxBackoffSeconds, by default 1 and 10."""
     config = memory.config
     return (
         (config.pod_initial_backoff_seconds, config.pod_max_backoff_seconds) if config else (1, 10)
@@ -330,30 +337,33 @@ def scheduler_backs_off_exponentially(
 
     After an error, the pod is retried when its backoff ends: not earlier, and without an event.
     """
-    seen, key = observed[0], observed[0].key
-    if not is_scheduler(seen.process):
+    event, key = observed[0], observed[0].key
+    if not is_scheduler(event.process):
         return
-    was, process = before.processes[seen.process].memory, after.processes[seen.process]
-    old, new, now = was.failed.get(key), process.memory.failed.get(key), after.now(process)
+    old_memory, process = before.processes[event.process].memory, after.processes[event.process]
+    old, new, now = old_memory.failed.get(key), process.memory.failed.get(key), after.now(process)
     if new is None:
         return
     if new is not old:
-        initial, most = _backoff_bounds(was)
-        expected = min(2 * old.backoff, most) if old and old.is_error == new.is_error else initial
+        initial, maximum = _backoff_bounds(old_memory)
+        expected = (
+            min(2 * old.backoff, maximum) if old and old.is_error == new.is_error else initial
+        )
         if new.until - now != expected:
-            yield f"{seen.process} backs pod {key} off for {new.until - now} s, not {expected} s"
-        if was.tells and not any(each.key == key for each in process.running.values()):
-            yield f"{seen.process} does not report the scheduling failure of pod {key}"
-    is_tried = key not in was.assumed and (new is not old or key in process.memory.assumed)
+            yield f"{event.process} backs pod {key} off for {new.until - now} s, not {expected} s"
+        # ``tells``: the scheduler is configured to write the PodScheduled=False condition.
+        if old_memory.tells and not any(each.key == key for each in process.running.values()):
+            yield f"{event.process} does not report the scheduling failure of pod {key}"
+    is_tried = key not in old_memory.assumed and (new is not old or key in process.memory.assumed)
     if old and old.is_error and is_tried and old.until - old.backoff <= now < old.until:
-        yield f"{seen.process} retries pod {key} {old.until - now} s before its backoff ends"
-    pod = cached_pod(after, seen.process, key)
+        yield f"{event.process} retries pod {key} {old.until - now} s before its backoff ends"
+    pod = scheduler_cached_pod(after, event.process, key)
     is_busy = key in process.memory.assumed or any(e.key == key for e in process.running.values())
-    is_over = isinstance(observed[-1], ReconcileRan) and not is_busy and key not in process.queue
-    if new.is_error and is_over and pod and needs_scheduling(pod) and not was.plugins:
+    is_waiting = isinstance(observed[-1], ReconcileRan) and not is_busy and key not in process.queue
+    if new.is_error and is_waiting and pod and needs_scheduling(pod) and not old_memory.plugins:
         latest = max(new.until, now + new.backoff)
         if not any(each == key and when <= latest for when, each in process.later):
-            yield f"{seen.process} does not retry pod {key} when its backoff after an error ends"
+            yield f"{event.process} does not retry pod {key} when its backoff after an error ends"
 
 
 @transition(
@@ -372,31 +382,31 @@ def scheduler_assumes_pod_until_binding_resolves(
     name = observed[0].process
     if not is_scheduler(name) or not is_process_up(after, name):
         return
-    was, now = before.processes[name].memory, after.processes[name].memory
+    old, new = before.processes[name].memory, after.processes[name].memory
     refused = {
         (each.request.key, each.request.uid)
         for each in observed
         if isinstance(each, Answered) and isinstance(each.request, Bind) and not each.response.ok
     }
-    if not refused and was.assumed is now.assumed:
+    if not refused and old.assumed is new.assumed:
         return
-    for key, assumed in was.assumed.items():
-        pod = cached_pod(after, name, key)
+    for key, assumed in old.assumed.items():
+        pod = scheduler_cached_pod(after, name, key)
         if not pod or pod.metadata.uid != assumed.uid or pod.spec.node_name or not is_active(pod):
             continue
-        failed = now.failed.get(key)
-        is_new = failed is not None and failed is not was.failed.get(key)
+        failed = new.failed.get(key)
+        is_new = failed is not None and failed is not old.failed.get(key)
         has_failed = is_new and failed.is_error and failed.uid == assumed.uid
-        kept = now.assumed.get(key, assumed)
+        kept = new.assumed.get(key, assumed)
         if (kept.node_name, kept.bound_at) != (assumed.node_name, assumed.bound_at):
             yield f"{name} assumes pod {key} again, although it is assumed on {assumed.node_name}"
-        elif key not in now.assumed and not has_failed:
+        elif key not in new.assumed and not has_failed:
             yield (
                 f"{name} forgets pod {key}, assumed on node {assumed.node_name}, although its "
                 "cache does not show the binding and no error is recorded"
             )
-        elif key in now.assumed and (
-            has_failed or ((key, assumed.uid) in refused and not was.plugins)
+        elif key in new.assumed and (
+            has_failed or ((key, assumed.uid) in refused and not old.plugins)
         ):
             yield f"{name} still assumes pod {key} after its binding failed"
         elif (key, assumed.uid) not in refused and has_failed and _was_bound_in_step(observed, key):

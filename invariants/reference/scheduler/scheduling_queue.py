@@ -46,9 +46,9 @@ FLUSH_INTERVAL = 300
 """The longest wait of an unschedulable pod, in seconds (``podMaxInUnschedulablePodsDuration``)."""
 
 
-def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
+def _schedulable_pod(event: ReconcileBegan, key: Any) -> Pod | None:
     """Return the pod with this key if this scheduler must schedule it, else None."""
-    pod, memory = seen.view.get(Pod, key), seen.memory
+    pod, memory = event.view.get(Pod, key), event.memory
     if (
         pod is None
         or not needs_scheduling(pod)
@@ -62,27 +62,29 @@ def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
     )
 
 
-def _waits_for_backoff_or_victims(seen: ReconcileBegan, pod: Pod, process: Process) -> bool:
+def _waits_for_backoff_or_victims(event: ReconcileBegan, pod: Pod, process: Process) -> bool:
     """Return whether the pod waits for its backoff, or for the requests of its preemption."""
-    memory, failed = seen.memory, seen.memory.failed.get(seen.key)
+    memory, failed = event.memory, event.memory.failed.get(event.key)
     if (
         failed
-        and failed.until > seen.view.now
+        and failed.until > event.view.now
         and (
             failed.is_error
-            or SchedulingAttempt(seen.view, memory, pod).setting("release") == "1.20"
+            or SchedulingAttempt(event.view, memory, pod).setting("release") == "1.20"
         )
     ):
         return True
-    is_preempting = memory.preempting.get(seen.key) == pod.metadata.uid or pending_last_victim(seen)
-    return bool(is_preempting) and any(each.key == seen.key for each in process.running.values())
+    is_preempting = memory.preempting.get(event.key) == pod.metadata.uid or pending_last_victim(
+        event
+    )
+    return bool(is_preempting) and any(each.key == event.key for each in process.running.values())
 
 
 def _started_cycles(observed: tuple[ReconcileBegan, ...]) -> Iterator[tuple[ReconcileBegan, Pod]]:
-    for seen in observed:
-        pod = _schedulable_pod(seen, seen.key) if is_scheduler(seen.process) else None
+    for event in observed:
+        pod = _schedulable_pod(event, event.key) if is_scheduler(event.process) else None
         if pod is not None:
-            yield seen, pod
+            yield event, pod
 
 
 @transition(
@@ -95,14 +97,14 @@ def scheduler_pops_highest_priority_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
     """No pod is popped from the queue while a pod with a higher priority is active."""
-    for seen, pod in _started_cycles(observed):
-        for key in before.processes[seen.process].queue:
-            other, failed = seen.view.get(Pod, str(key)), seen.memory.failed.get(key)
-            if other is None or (failed is not None and failed.until > seen.view.now):
+    for event, pod in _started_cycles(observed):
+        for key in before.processes[event.process].queue:
+            other, failed = event.view.get(Pod, str(key)), event.memory.failed.get(key)
+            if other is None or (failed is not None and failed.until > event.view.now):
                 continue
-            if other.spec.priority > pod.spec.priority and _schedulable_pod(seen, key):
+            if other.spec.priority > pod.spec.priority and _schedulable_pod(event, key):
                 yield (
-                    f"{seen.sentence()}, although pod {key} has a higher priority and is in the "
+                    f"{event.sentence()}, although pod {key} has a higher priority and is in the "
                     "active queue"
                 )
 
@@ -121,29 +123,30 @@ def scheduler_cycle_assumes_or_requeues_pod(
     It is marked unschedulable only if it fits on no node, given the cached, assumed and nominated
     pods. Only its backoff or its own preemption postpones the cycle.
     """
-    for seen, pod in _started_cycles(observed):
-        process, key = after.processes[seen.process], str(seen.key)
+    for event, pod in _started_cycles(observed):
+        process, key = after.processes[event.process], str(event.key)
         memory = process.memory
         if key in memory.assumed or process.works_on(key):
             continue
         if key not in process.queue and all(key != each for _, each in process.later):
             yield (
-                f"{seen.process} lost track of pod {key}: after its scheduling cycle it has no "
+                f"{event.process} lost track of pod {key}: after its scheduling cycle it has no "
                 "node and is in no queue"
             )
         failed = memory.failed.get(key)
-        if failed is seen.memory.failed.get(key) and not _waits_for_backoff_or_victims(
-            seen, pod, process
+        if failed is event.memory.failed.get(key) and not _waits_for_backoff_or_victims(
+            event, pod, process
         ):
-            yield f"{seen.sentence()}, but skips its cycle, although nothing holds the pod back"
-        if failed is None or failed is seen.memory.failed.get(key) or failed.is_error:
+            yield f"{event.sentence()}, but skips its cycle, although nothing holds the pod back"
+        if failed is None or failed is event.memory.failed.get(key) or failed.is_error:
             continue
-        timers = {*process.later}.difference(before.processes[seen.process].later)
-        if any(key == each and due > seen.view.now + FLUSH_INTERVAL for due, each in timers):
-            yield f"{seen.process} does not retry pod {key} within {FLUSH_INTERVAL} s"
-        attempt = SchedulingAttempt(seen.view, seen.memory, pod)
+        # The timers that this cycle has set, as (due time, key).
+        timers = {*process.later}.difference(before.processes[event.process].later)
+        if any(key == each and due > event.view.now + FLUSH_INTERVAL for due, each in timers):
+            yield f"{event.process} does not retry pod {key} within {FLUSH_INTERVAL} s"
+        attempt = SchedulingAttempt(event.view, event.memory, pod)
         for name in filter(attempt.surely_fits, attempt.nodes):
-            yield f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"
+            yield f"{event.process} marks pod {key} unschedulable, although it fits on node {name}"
 
 
 @transition(
@@ -156,17 +159,17 @@ def scheduler_skips_already_assumed_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
     """A pod that is popped while its binding is in flight is not scheduled again."""
-    for seen, pod in _started_cycles(observed):
-        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
-        assumed = was.assumed.get(key)
+    for event, pod in _started_cycles(observed):
+        old, new, key = event.memory, after.processes[event.process].memory, event.key
+        assumed = old.assumed.get(key)
         if assumed is None or assumed.uid != pod.metadata.uid or assumed.waits_for:
             continue
-        sent_request = len(after.processes[seen.process].running) > len(
-            before.processes[seen.process].running
+        sent_request = len(after.processes[event.process].running) > len(
+            before.processes[event.process].running
         )
-        if sent_request or now.failed.get(key) != was.failed.get(key):
+        if sent_request or new.failed.get(key) != old.failed.get(key):
             yield (
-                f"{seen.process} schedules pod {key} again, although it is already assumed on "
+                f"{event.process} schedules pod {key} again, although it is already assumed on "
                 f"node {assumed.node_name}"
             )
 
@@ -185,33 +188,33 @@ def scheduler_assumes_or_nominates_only_by_decision(
     The other invariants rely on this to check every decision. A new nomination is also written to
     the pod's status, and no pod stays assumed once the cache shows it as bound or deleted.
     """
-    for seen, pod in _started_cycles(
+    for event, pod in _started_cycles(
         tuple(each for each in observed if isinstance(each, ReconcileBegan))
     ):
-        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
+        old, new, key = event.memory, after.processes[event.process].memory, event.key
         choices = (
             scheduling_decision(each) for each in observed if isinstance(each, Asked | Reserves)
         )
-        if key in now.assumed and key not in was.assumed and not any(choices):
-            yield f"{seen.process} assumes pod {key} without binding it or reporting a reservation"
-        if key in now.nominated and now.nominated[key] != was.nominated.get(key):
+        if key in new.assumed and key not in old.assumed and not any(choices):
+            yield f"{event.process} assumes pod {key} without binding it or reporting a reservation"
+        if key in new.nominated and new.nominated[key] != old.nominated.get(key):
             requests = (each.request for each in observed if isinstance(each, Asked))
-            is_in_status = now.nominated[key].node_name == pod.status.nominated_node_name
+            is_in_status = new.nominated[key].node_name == pod.status.nominated_node_name
             if not any(isinstance(each, MakesRoom) for each in observed):
                 yield (
-                    f"{seen.process} nominates a node for pod {key} without reporting a preemption"
+                    f"{event.process} nominates a node for pod {key} without reporting a preemption"
                 )
             elif not is_in_status and Get(Pod.kind, str(key)) not in requests:
                 yield (
-                    f"{seen.process} nominates a node for pod {key}, but does not set the pod's "
+                    f"{event.process} nominates a node for pod {key}, but does not set the pod's "
                     "status.nominatedNodeName"
                 )
-        if key in now.assumed and key not in was.assumed and key in now.nominated:
-            yield f"{seen.process} assumes pod {key}, but keeps its nomination"
-        for other in now.assumed:
-            if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:
+        if key in new.assumed and key not in old.assumed and key in new.nominated:
+            yield f"{event.process} assumes pod {key}, but keeps its nomination"
+        for other in new.assumed:
+            if (cached := event.view.get(Pod, other)) is None or cached.spec.node_name:
                 yield (
-                    f"{seen.process} still assumes pod {other}, although its cache shows the pod "
+                    f"{event.process} still assumes pod {other}, although its cache shows the pod "
                     "as bound or deleted"
                 )
 
@@ -230,40 +233,41 @@ def scheduler_enqueues_only_pending_pods(
     A bound or deleted pod is no longer unschedulable, and a new pod of the same name does not
     inherit its backoff.
     """
-    for seen in (each for each in observed if is_scheduler(each.process)):
-        was, now = before.processes[seen.process], after.processes[seen.process]
+    for notified in (each for each in observed if is_scheduler(each.process)):
+        old, new = before.processes[notified.process], after.processes[notified.process]
         pods = {e.key: e for each in observed for e in each.events if e.kind == Pod.kind}
         for key, event in pods.items():
-            failed, pod = now.memory.failed.get(key), event.obj
+            failed, pod = new.memory.failed.get(key), event.obj
             if failed and (
                 event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
             ):
                 yield (
-                    f"{seen.sentence()}, but keeps the scheduling failure of pod {key}, which is "
+                    f"{notified.sentence()}, but keeps the "
+                    f"scheduling failure of pod {key}, which is "
                     "now bound, deleted or recreated"
                 )
-        for key in map(str, now.queue[len(was.queue) :]):
-            waits = key in was.memory.assumed and was.memory.assumed[key].waits_for
+        for key in map(str, new.queue[len(old.queue) :]):
+            waits = key in old.memory.assumed and old.memory.assumed[key].waits_for
             if not (
                 waits
-                or key in was.memory.failed
+                or key in old.memory.failed
                 or (key in pods and not pods[key].obj.spec.node_name)
             ):
                 yield (
-                    f"{seen.sentence()}, and enqueues pod {key}, which is not waiting to be "
+                    f"{notified.sentence()}, and enqueues pod {key}, which is not waiting to be "
                     "scheduled"
                 )
 
 
 @ghost("kube", start=lambda plane: False, sees=(Asked,), only=Only(requests=(Bind,)))
 def a_bound_pod_was_assumed_elsewhere(
-    has_been: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+    has_happened: bool, before: ControlPlane, event: Asked, after: ControlPlane
 ) -> bool:
     """Whether a scheduler has ever chosen another node for a pod that it did not know was bound."""
-    if has_been or not isinstance(seen.request, Bind):
-        return has_been
-    pod = after.object("Pod", seen.request.key)
-    return pod is not None and pod.spec.node_name not in ("", seen.request.node_name)
+    if has_happened or not isinstance(event.request, Bind):
+        return has_happened
+    pod = after.object("Pod", event.request.key)
+    return pod is not None and pod.spec.node_name not in ("", event.request.node_name)
 
 
 @transition(
@@ -281,8 +285,8 @@ def scheduler_requeues_on_event_before_periodic_flush(
     action: Action,
     after: ControlPlane,
     unlabelled: frozenset[str],
-    elsewhere: bool,
-    excused: frozenset[str] = frozenset(),
+    was_misassumed: bool,
+    flush_only: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """An event that makes an unschedulable pod fit requeues it, without waiting for the periodic
     flush.
@@ -294,7 +298,7 @@ def scheduler_requeues_on_event_before_periodic_flush(
     if process is None or not process.memory.failed or not is_idle(before, SCHEDULER):
         return
     memory = process.memory
-    if memory.nominated or memory.config or memory.plugins or elsewhere:
+    if memory.nominated or memory.config or memory.plugins or was_misassumed:
         return
     if any(each.waits_for for each in memory.assumed.values()):
         return
@@ -302,7 +306,7 @@ def scheduler_requeues_on_event_before_periodic_flush(
     if before.objects("PriorityClass") or any(each.spec.priority for each in pods):
         return
     any_terminating = any(each.metadata.deletion_timestamp is not None for each in pods)
-    for key in sorted(memory.failed.keys() - excused):
+    for key in sorted(memory.failed.keys() - flush_only):
         pod = before.object("Pod", key)
         is_checked = pod is not None and needs_scheduling(pod) and not pod.spec.rest.get("volumes")
         is_checked = is_checked and not (any_terminating and pod.spec.topology_spread_constraints)

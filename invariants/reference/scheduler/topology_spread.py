@@ -44,17 +44,17 @@ def _violated_spreads(plane: ControlPlane) -> dict[NamespacedSpread, dict[str, i
     spreads = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
     for namespace, spread in dict.fromkeys(spreads):
         nodes = plane.objects(Node.kind)
-        domain = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
+        domain_of = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
         per_domain = Counter(
-            domain.get(pod.spec.node_name)
+            domain_of.get(pod.spec.node_name)
             for pod in pods
             if is_active(pod)
             and pod.metadata.namespace == namespace
             and selector_matches(spread.label_selector, pod.metadata.labels)
         )
-        layout = {each: per_domain[each] for each in domain.values() if each is not None}
-        if layout and max(layout.values()) - min(layout.values()) > spread.max_skew:
-            violated[namespace, spread] = layout
+        pod_counts = {each: per_domain[each] for each in domain_of.values() if each is not None}
+        if pod_counts and max(pod_counts.values()) - min(pod_counts.values()) > spread.max_skew:
+            violated[namespace, spread] = pod_counts
     return violated
 
 
@@ -74,12 +74,12 @@ def _has_hard_constraint(plane: ControlPlane, pod: Pod, spread: TopologySpreadCo
     )
 
 
-def _leaves_counts_unchanged(seen: ApiEvent) -> bool:
-    was, now = seen.before, seen.obj
-    if seen.verb != "updated" or was.metadata.labels != now.metadata.labels:
+def _leaves_counts_unchanged(event: ApiEvent) -> bool:
+    old, new = event.before, event.obj
+    if event.verb != "updated" or old.metadata.labels != new.metadata.labels:
         return False
-    return seen.kind != Pod.kind or (
-        was.spec.node_name == now.spec.node_name and is_active(was) == is_active(now)
+    return event.kind != Pod.kind or (
+        old.spec.node_name == new.spec.node_name and is_active(old) == is_active(new)
     )
 
 
@@ -91,7 +91,7 @@ def _leaves_counts_unchanged(seen: ApiEvent) -> bool:
     initially=lambda plane: bool(_violated_spreads(plane)),
 )
 def max_skew_exceeded_outside_scheduler(
-    before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
+    before: ControlPlane, event: ApiEvent | Asked, after: ControlPlane
 ) -> TriggerResult:
     """A maxSkew is exceeded through a change that the scheduler does not check against it.
 
@@ -99,14 +99,14 @@ def max_skew_exceeded_outside_scheduler(
     hard one, by a scheduler whose snapshot is current. A descheduler with outdated nodes in its
     cache can also see a skew that the stored state never had.
     """
-    if isinstance(seen, Asked):
-        return node_facts(seen.view.list(Node)) != node_facts(before.objects(Node.kind))
-    if _leaves_counts_unchanged(seen) or not (violated := _violated_spreads(after)):
+    if isinstance(event, Asked):
+        return node_facts(event.view.list(Node)) != node_facts(before.objects(Node.kind))
+    if _leaves_counts_unchanged(event) or not (violated := _violated_spreads(after)):
         return False
     new = violated.keys() - _violated_spreads(before).keys()
     return bool(new) and not (
-        is_binding_on_fresh_state(before, seen)
-        and all(_has_hard_constraint(before, seen.obj, spread) for _, spread in new)
+        is_binding_on_fresh_state(before, event)
+        and all(_has_hard_constraint(before, event.obj, spread) for _, spread in new)
     )
 
 
@@ -117,9 +117,11 @@ def max_skew_exceeded_outside_scheduler(
     of=(Pod.kind,),
     only=Only(verbs=("created",)),
 )
-def has_spread_pods(found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> bool:
+def has_spread_pods(
+    found: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
+) -> bool:
     """Whether any pod has had a spread constraint."""
-    return found or bool(seen.obj.spec.topology_spread_constraints)
+    return found or bool(event.obj.spec.topology_spread_constraints)
 
 
 def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
@@ -127,6 +129,7 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
 
     That is the case once a Deployment has exactly its replicas and no node is cordoned.
     """
+    # A second ReplicaSet shows that there has been a rollout.
     if (len(plane.objects("ReplicaSet")) > 1) != is_rolled_out:
         return
     pods = [pod for pod in plane.objects(Pod.kind) if is_active(pod)]
@@ -138,10 +141,10 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     wanted = sum(each.spec.replicas for each in plane.objects("Deployment"))
     if len(pods) != wanted or len(set(map(controller_of, pods))) > 1:
         return
-    for (_, spread), layout in _violated_spreads(plane).items():
+    for (_, spread), pod_counts in _violated_spreads(plane).items():
         if any(spread in pod.spec.topology_spread_constraints for pod in pods):
             description = ", ".join(
-                f"{format_count(number, 'pod')} in {name}" for name, number in layout.items()
+                f"{format_count(number, 'pod')} in {name}" for name, number in pod_counts.items()
             )
             yield (
                 f"the pods remain spread with a skew above maxSkew={spread.max_skew}: {description}"
@@ -153,6 +156,7 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     source="kubernetes/kubernetes issue 98215",
     when=stored,
     ghosts=(has_spread_pods,),
+    # Anomaly G6: old pods count during a rollout, so all new ones can end up in one zone.
     anomaly="G6",
     unless=max_skew_exceeded_outside_scheduler,
 )
@@ -172,6 +176,7 @@ def topology_spread_holds_after_rollout(
     source="kubernetes/kubernetes issue 122909",
     when=stored,
     ghosts=(has_spread_pods,),
+    # Anomaly G10: a pod that a drain evicts is replaced in another zone, and never moved back.
     anomaly="G10",
     unless=max_skew_exceeded_outside_scheduler,
 )
@@ -220,25 +225,26 @@ def _overfull_domains(view: View) -> Iterator[list[Pod]]:
     by=("descheduler",),
 )
 def descheduler_evicts_from_fullest_domain(
-    is_due: bool, seen: ReconcileBegan | Asked | ReconcileRan
+    is_due: bool, event: ReconcileBegan | Asked | ReconcileRan
 ) -> Generator[str, None, bool]:
     """When maxSkew is exceeded, the descheduler evicts a controller-owned pod of the fullest
     domain.
     """
-    if seen.process != "descheduler":
+    if event.process != "descheduler":
         return is_due
-    if isinstance(seen, ReconcileRan):
+    if isinstance(event, ReconcileRan):
         if is_due:
-            yield f"{seen.sentence()}, but evicts no pod, although maxSkew is exceeded"
+            yield f"{event.sentence()}, but evicts no pod, although maxSkew is exceeded"
         return False
     managed = [
-        [key_of(pod) for pod in each if controller_of(pod)] for each in _overfull_domains(seen.view)
+        [key_of(pod) for pod in each if controller_of(pod)]
+        for each in _overfull_domains(event.view)
     ]
-    if isinstance(seen, ReconcileBegan):
+    if isinstance(event, ReconcileBegan):
         return bool(managed) and all(managed)
-    if isinstance(seen.request, Evict) and not any(seen.request.key in each for each in managed):
+    if isinstance(event.request, Evict) and not any(event.request.key in each for each in managed):
         yield (
-            f"{seen.sentence()}, but that pod has no controller or is not in the fullest domain "
+            f"{event.sentence()}, but that pod has no controller or is not in the fullest domain "
             "of a violated spread constraint"
         )
     return False
@@ -250,25 +256,26 @@ def descheduler_evicts_from_fullest_domain(
     start=FrozenMap(),
     sees=(Asked,),
     by=("descheduler",),
+    # Anomaly G8: the scheduler returns each replacement to the node that the descheduler chose.
     anomaly="G8",
     unless=max_skew_exceeded_outside_scheduler,
 )
 def descheduler_does_not_evict_in_a_loop(
-    evicted: FrozenMap[str, frozenset[str]], seen: Asked
+    evicted: FrozenMap[str, frozenset[str]], event: Asked
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
     """The descheduler does not keep evicting pods from a node to which the scheduler returns
     them.
 
     Nothing promises this: the descheduler has no influence on where a replacement is scheduled.
     """
-    pod = seen.view.get(Pod, getattr(seen.request, "key", ""))
+    pod = event.view.get(Pod, getattr(event.request, "key", ""))
     if pod is None:
         return evicted
     node = pod.spec.node_name
-    so_far = evicted.get(node, frozenset()) | {key_of(pod)}
-    if len(so_far) >= LOOP_THRESHOLD:
+    from_node = evicted.get(node, frozenset()) | {key_of(pod)}
+    if len(from_node) >= LOOP_THRESHOLD:
         yield (
-            f"{seen.sentence()}: eviction loop on node {node} (pods evicted so far: "
-            f"{', '.join(sorted(so_far))})"
+            f"{event.sentence()}: eviction loop on node {node} (pods evicted so far: "
+            f"{', '.join(sorted(from_node))})"
         )
-    return evicted.set(node, so_far)
+    return evicted.set(node, from_node)

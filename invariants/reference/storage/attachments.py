@@ -31,6 +31,7 @@ MAX_WAIT_FOR_UNMOUNT = 360
 """Seconds after which a volume is detached from a node that is not ready, even if it is mounted."""
 
 UnneededSince = FrozenMap[tuple[str, str], int]
+"""By (node, volume), when the controller first saw that no pod needs the attachment."""
 
 
 @history(
@@ -39,22 +40,22 @@ UnneededSince = FrozenMap[tuple[str, str], int]
     sees=(Asked,),
     by=(ATTACH_DETACH_CONTROLLER,),
 )
-def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def volume_attached_only_where_needed(nothing: None, event: Asked) -> Generator[str, None, None]:
     """A volume is attached only to nodes whose pods need it, and a single-node volume to one only.
 
     It is not detached while a pod needs it, or while a ready node reports it in use.
     """
-    request = seen.request
+    request = event.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
         return
-    node, view, prefix = request.obj, seen.view, seen.sentence()
+    node, view, prefix = request.obj, event.view, event.sentence()
     cached = view.get(Node, node.metadata.name)
     if cached is None:
         return
-    wanted = needed_volumes(view.list(Pod), view).get(node.metadata.name, set())
+    needed = needed_volumes(view.list(Pod), view).get(node.metadata.name, set())
     for name in sorted(attached_volumes(node) - attached_volumes(cached)):
         volume = view.get(PersistentVolume, name)
-        if name not in wanted:
+        if name not in needed:
             yield f"{prefix}: it attaches volume {name}, which no pod on that node needs"
         for other in view.list(Node) if volume is None or is_single_node_volume(volume) else ():
             if other.metadata.name != node.metadata.name and name in attached_volumes(other):
@@ -63,7 +64,7 @@ def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[s
                     f"node {other.metadata.name}"
                 )
     for name in sorted(attached_volumes(cached) - attached_volumes(node)):
-        if name in wanted:
+        if name in needed:
             yield f"{prefix}: it detaches volume {name}, which a pod on that node still needs"
         elif (
             name in (cached.status.rest.get("volumesInUse") or ()) and cached.status.ready == "True"
@@ -78,12 +79,12 @@ def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[s
     by=(ATTACH_DETACH_CONTROLLER,),
 )
 def unneeded_since(
-    since: UnneededSince, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+    since: UnneededSince, before: ControlPlane, event: ReconcileBegan, after: ControlPlane
 ) -> UnneededSince:
     """When the controller first saw that no pod needs an attached volume, by (node, volume)."""
-    if seen.process != ATTACH_DETACH_CONTROLLER:
+    if event.process != ATTACH_DETACH_CONTROLLER:
         return since
-    view = seen.view
+    view = event.view
     needed = needed_volumes(view.list(Pod), view)
     pairs = (
         (node.metadata.name, volume)
@@ -123,16 +124,18 @@ def volume_force_detaches_after_six_minutes(
             is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
             if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT:
                 yield f"{last.sentence()}: it force-detaches volume {volume} after only {waited} s"
-    is_idle = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
-    if not is_idle or was_fault_injected(after, "crash process", "skew clock"):
+    sent_nothing = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
+    if not sent_nothing or was_fault_injected(after, "crash process", "skew clock"):
         return
     for (name, volume), began in since.items():
         current = after.object(Node.kind, name)
         if current is None or volume not in attached_volumes(current):
             continue  # already detached, which the controller's cache does not show yet
-        left, node = began + MAX_WAIT_FOR_UNMOUNT - first.view.now, first.view.get(Node, name)
-        is_due = left <= 0 and node.status.ready != "True"
-        if is_due or (left > 0 and (last.requeue_after is None or last.requeue_after > left)):
+        time_left, node = began + MAX_WAIT_FOR_UNMOUNT - first.view.now, first.view.get(Node, name)
+        is_due = time_left <= 0 and node.status.ready != "True"
+        if is_due or (
+            time_left > 0 and (last.requeue_after is None or last.requeue_after > time_left)
+        ):
             yield (
                 f"{last.sentence()}, but will not detach volume {volume} from node {name} within "
                 f"{MAX_WAIT_FOR_UNMOUNT} s after its last pod has left"

@@ -36,12 +36,12 @@ def volumes_in_use_keeps_mounted_volume(
 
     An update of an outdated version of the Node is exempt, because it fails with a conflict.
     """
-    for seen in observed:
-        request = seen.request
+    for event in observed:
+        request = event.request
         if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
             continue
         name = request.obj.metadata.name
-        if seen.process != KUBELET_PREFIX + name or name not in after.machines:
+        if event.process != KUBELET_PREFIX + name or name not in after.machines:
             continue
         entry = after.store.keys.get(store_key(Node.kind, name))
         if entry is None or request.resource_version not in (None, entry.mod_revision):
@@ -50,6 +50,6 @@ def volumes_in_use_keeps_mounted_volume(
         unlisted = volumes_in_use(entry.value) - volumes_in_use(request.obj)
         for volume in sorted(unlisted & mounted.keys()):
             yield (
-                f"{seen.sentence()}: it removes volume {volume} from volumesInUse, although pod "
+                f"{event.sentence()}: it removes volume {volume} from volumesInUse, although pod "
                 f"{mounted[volume]} is still running with it"
             )

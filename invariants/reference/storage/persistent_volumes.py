@@ -51,18 +51,18 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(BINDER,),
 )
-def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def pvc_binds_smallest_matching_pv(nothing: None, event: Asked) -> Generator[str, None, None]:
     """A claim is bound to the smallest volume that has its class, access modes and capacity.
 
     A volume is provisioned only if no existing one fits, and gets the reclaim policy of its class.
     """
-    request = seen.request
+    request = event.request
     if not isinstance(request, Create | Update) or not isinstance(request.obj, PersistentVolume):
         return
-    volume, view, prefix = request.obj, seen.view, seen.sentence()
-    claim = view.get(PersistentVolumeClaim, str(seen.key))
+    volume, view, prefix = request.obj, event.view, event.sentence()
+    claim = view.get(PersistentVolumeClaim, str(event.key))
     if claim is None or claim_uid_of(volume) != claim.metadata.uid:
-        yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
+        yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {event.key}"
         return
     storage = StorageObjects.of(view)
     cached = storage.volumes.get(volume.metadata.name)
@@ -70,19 +70,19 @@ def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str,
         if cached not in storage.reserved_for(claim):
             yield f"{prefix}, but the volume is reserved for another claim, or is unsuitable"
         return
-    is_new, named = isinstance(request, Create), claim.spec.rest.get("volumeName")
-    rest = claim.spec.rest.discard("selector") if is_new else claim.spec.rest
-    if not storage.satisfies(volume, evolve(claim, spec=evolve(claim.spec, rest=rest))):
+    is_new, requested_name = isinstance(request, Create), claim.spec.rest.get("volumeName")
+    claim_fields = claim.spec.rest.discard("selector") if is_new else claim.spec.rest
+    if not storage.satisfies(volume, evolve(claim, spec=evolve(claim.spec, rest=claim_fields))):
         yield (
             f"{prefix}, but its capacity, class, labels, access modes or volumeMode do not satisfy "
-            f"PersistentVolumeClaim {seen.key}"
+            f"PersistentVolumeClaim {event.key}"
         )
-    if is_deleting(volume) or (named or volume.metadata.name) != volume.metadata.name:
+    if is_deleting(volume) or (requested_name or volume.metadata.name) != volume.metadata.name:
         yield f"{prefix}, but the volume is being deleted, or the claim names another"
     node = None
     if storage.waits_for_consumer(claim):
         node = view.get(Node, selected_node_of(view.list(Pod), claim))
-        yield from _find_topology_errors(seen, volume, claim)
+        yield from _find_topology_errors(event, volume, claim)
     better = storage.candidates(claim, node)
     if is_new:
         storage_class = storage.class_of(claim)
@@ -100,59 +100,62 @@ def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str,
         )
 
 
-def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
+def _find_topology_errors(event: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
     """Check that a WaitForFirstConsumer claim gets a volume that its pod's node can reach.
 
     A newly provisioned volume must be restricted to that node's zone, unless it is a ReadWriteMany
     file system.
     """
-    view = seen.view
+    view = event.view
     name = selected_node_of(view.list(Pod), claim)
     node = view.get(Node, name)
     if not name:
         yield (
-            f"{seen.sentence()}, although PersistentVolumeClaim {seen.key} is "
+            f"{event.sentence()}, although PersistentVolumeClaim {event.key} is "
             "WaitForFirstConsumer and no node has been selected for it"
         )
     elif node and violates_volume_affinity(volume, node):
         yield (
-            f"{seen.sentence()}, but the volume's node affinity does not match the selected node "
+            f"{event.sentence()}, but the volume's node affinity does not match the selected node "
             f"{name}"
         )
     elif "ReadWriteMany" in access_modes(volume) and volume.spec.rest.get("volumeMode") != "Block":
         return
     elif (
-        node and isinstance(seen.request, Create) and (zone := node.metadata.labels.get(ZONE_LABEL))
+        node
+        and isinstance(event.request, Create)
+        and (zone := node.metadata.labels.get(ZONE_LABEL))
     ):
         for other in view.list(Node):
             if other.metadata.labels.get(ZONE_LABEL) != zone and not violates_volume_affinity(
                 volume, other
             ):
                 yield (
-                    f"{seen.sentence()}, but the volume's node affinity does not restrict it to "
+                    f"{event.sentence()}, but the volume's node affinity does not restrict it to "
                     f"zone {zone}"
                 )
 
 
 def _volume_match_rank(volume: PersistentVolume) -> tuple[int, int]:
+    """Rank a volume for a claim, lowest first: fewest access modes, then smallest size."""
     return len(access_modes(volume)), capacity_of(volume)
 
 
 @history("kube", source=f"{PERSISTENT_VOLUME_DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
 def pv_deleted_only_if_unclaimed_with_delete_policy(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A volume is deleted only if its claim is gone and its reclaim policy is Delete."""
-    request = seen.request
+    request = event.request
     if not isinstance(request, Delete) or request.kind != PersistentVolume.kind:
         return
-    volume = seen.view.get(PersistentVolume, request.key)
+    volume = event.view.get(PersistentVolume, request.key)
     if volume is None:
         return
-    if has_claim(volume, seen.view.list(PersistentVolumeClaim)):
-        yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
+    if has_claim(volume, event.view.list(PersistentVolumeClaim)):
+        yield f"{event.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
-        yield f"{seen.sentence()}, although its reclaim policy is not Delete"
+        yield f"{event.sentence()}, although its reclaim policy is not Delete"
 
 
 @transition(
@@ -171,12 +174,12 @@ def binder_reserves_volume_before_naming_it(
     lost: LostVolumes,
 ) -> Iterator[str]:
     """The binder sets a volume's claimRef before it sets the claim's volumeName."""
-    for seen in observed:
-        name = seen.obj.spec.rest.get("volumeName")
+    for event in observed:
+        name = event.obj.spec.rest.get("volumeName")
         if name and all(name != each for each, _ in lost):
             volume = after.object(PersistentVolume.kind, name)
-            if volume is None or claim_uid_of(volume) != seen.uid:
-                yield f"{seen.sentence()}, but the claimRef of volume {name} does not refer to it"
+            if volume is None or claim_uid_of(volume) != event.uid:
+                yield f"{event.sentence()}, but the claimRef of volume {name} does not refer to it"
 
 
 @transition(
@@ -192,20 +195,26 @@ def binder_assigns_default_class_to_classless_claims(
 
     The model records that class only with the flag ``full-workload-status``.
     """
-    seen, view = observed[-1], observed[-1].view
-    claim = view.get(PersistentVolumeClaim, str(seen.key))
+    event, view = observed[-1], observed[-1].view
+    claim = view.get(PersistentVolumeClaim, str(event.key))
     if claim is None or not isinstance(observed[0], ReconcileBegan):
         return
-    sent = getattr(getattr(seen, "request", None), "obj", None)
-    was = claim.spec.storage_class_name
-    now = sent.spec.storage_class_name if isinstance(sent, PersistentVolumeClaim) else was
-    has_class = was is not None or LEGACY_CLASS_ANNOTATION in claim.metadata.annotations
+    sent = getattr(getattr(event, "request", None), "obj", None)
+    old_class = claim.spec.storage_class_name
+    new_class = (
+        sent.spec.storage_class_name if isinstance(sent, PersistentVolumeClaim) else old_class
+    )
+    has_class = old_class is not None or LEGACY_CLASS_ANNOTATION in claim.metadata.annotations
     is_bound = claim.status.phase == "Bound" or claim.spec.rest.get("volumeName")
     defaults = [
         each.metadata.name
         for each in (() if has_class or is_bound else view.list("StorageClass"))
         if each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
     ]
-    if now not in defaults and (now != was or (defaults and view.flag(FULL_STATUS_FLAG))):
-        expected = defaults[0] if defaults else was
-        yield f"{seen.sentence()}, and leaves storageClassName={now!r}; expected {expected!r}"
+    if new_class not in defaults and (
+        new_class != old_class or (defaults and view.flag(FULL_STATUS_FLAG))
+    ):
+        expected = defaults[0] if defaults else old_class
+        yield (
+            f"{event.sentence()}, and leaves storageClassName={new_class!r}; expected {expected!r}"
+        )

@@ -41,17 +41,17 @@ _ALL_BOUND_REASON = "all are bound"
     "kube", source=f"{VOLUME_BINDER_SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,)
 )
 def scheduler_binds_pod_only_after_its_pvcs(
-    nothing: None, seen: Asked
+    nothing: None, event: Asked
 ) -> Generator[str, None, None]:
     """A pod is bound only after its claims are.
 
     For each unbound claim, the scheduler reserves the smallest matching volume that the node can
     use, or else has one provisioned for that node.
     """
-    request, view = seen.request, seen.view
+    request, view = event.request, event.view
     if CLASS not in view.kinds or not isinstance(request, Bind | Update):
         return
-    pod, assumed = view.get(Pod, str(seen.key)), seen.memory.assumed.get(seen.key)
+    pod, assumed = view.get(Pod, str(event.key)), event.memory.assumed.get(event.key)
     if pod is None or not claim_keys(pod):
         return
     storage = StorageObjects.of(view)
@@ -60,30 +60,30 @@ def scheduler_binds_pod_only_after_its_pvcs(
         for key in claim_keys(pod):
             claim = storage.claims.get(key)
             if claim is None or claim.status.phase != "Bound" or not storage.volume_of(claim):
-                yield f"{seen.sentence()}, although PersistentVolumeClaim {key} has no volume"
+                yield f"{event.sentence()}, although PersistentVolumeClaim {key} has no volume"
             elif view.get(Node, request.node_name) is None:
-                yield f"{seen.sentence()}, although that node is no longer in its cache"
+                yield f"{event.sentence()}, although that node is no longer in its cache"
         return
     node, obj = assumed and view.get(Node, assumed.node_name), request.obj
     if not node or obj.kind not in (CLAIM, VOLUME) or assumed.uid != pod.metadata.uid:
         return
     claim = unbound.get(obj.metadata.uid if obj.kind == CLAIM else claim_reference(obj)[1])
     if claim is None:
-        yield f"{seen.sentence()}, which does not serve an unbound claim of pod {seen.key}"
+        yield f"{event.sentence()}, which does not serve an unbound claim of pod {event.key}"
         return
     sizes = {each.metadata.name: capacity_of(each) for each in storage.candidates(claim, node)}
-    others = (each for each, _ in SchedulingAttempt(view, seen.memory, pod).placed)
-    is_alone = len(unbound) == 1 and not any(unbound_claims(storage, each) for each in others)
+    others = (each for each, _ in SchedulingAttempt(view, event.memory, pod).placed)
+    is_sole_claim = len(unbound) == 1 and not any(unbound_claims(storage, each) for each in others)
     if obj.kind == VOLUME and obj.metadata.name not in sizes:
-        yield f"{seen.sentence()}, but claim {key_of(claim)} cannot use it on {assumed.node_name}"
-    elif is_alone and sizes and (obj.kind == CLAIM or capacity_of(obj) > min(sizes.values())):
+        yield f"{event.sentence()}, but claim {key_of(claim)} cannot use it on {assumed.node_name}"
+    elif is_sole_claim and sizes and (obj.kind == CLAIM or capacity_of(obj) > min(sizes.values())):
         best = min(sizes, key=sizes.__getitem__)
-        yield f"{seen.sentence()}, although PersistentVolume {best} is a better match"
+        yield f"{event.sentence()}, although PersistentVolume {best} is a better match"
     elif (
         obj.kind == CLAIM
         and obj.metadata.annotations.get(SELECTED_NODE_ANNOTATION) != assumed.node_name
     ):
-        yield f"{seen.sentence()}, but does not select node {assumed.node_name}"
+        yield f"{event.sentence()}, but does not select node {assumed.node_name}"
 
 
 def _binding_wait_end_reason(attempt: SchedulingAttempt, now: int) -> str | None:
@@ -92,6 +92,7 @@ def _binding_wait_end_reason(attempt: SchedulingAttempt, now: int) -> str | None
     assumed, storage = attempt.memory.assumed[key_of(pod)], StorageObjects.of(view)
     if now > assumed.bound_at + attempt.setting("bind_timeout_seconds", 600):
         return "the bind timeout has passed"
+    # The cache must first show the scheduler's own writes to the claims and volumes.
     for kind, key, version in assumed.written:
         cached = view.cache(kind).get(key)
         if cached and cached.resource_version < version:
@@ -127,7 +128,7 @@ def scheduler_volume_binding_wait_ends(
     name = observed[0].process
     if not is_scheduler(name):
         return
-    process, was = after.processes[name], before.processes[name].memory
+    process, old_memory = after.processes[name], before.processes[name].memory
     for key, assumed in process.memory.assumed.items():
         if assumed.waits_for != "VolumeBinding" or key in process.queue:
             continue
@@ -141,15 +142,23 @@ def scheduler_volume_binding_wait_ends(
             elif all(each != key for _, each in process.later):
                 yield f"{name} keeps pod {key} waiting for its claims without a timeout"
 
-    for key, assumed in was.assumed.items() if was.failed is not process.memory.failed else ():
+    for key, assumed in (
+        old_memory.assumed.items() if old_memory.failed is not process.memory.failed else ()
+    ):
         failed = process.memory.failed.get(key)
-        if assumed.waits_for != "VolumeBinding" or not failed or failed is was.failed.get(key):
+        if (
+            assumed.waits_for != "VolumeBinding"
+            or not failed
+            or failed is old_memory.failed.get(key)
+        ):
             continue
         view = scheduler_view(after, name)
         pod = view.get(Pod, key)
         if not pod or not failed.is_error or pod.metadata.uid != assumed.uid:
             continue
-        why = _binding_wait_end_reason(SchedulingAttempt(view, was, pod), after.now(process) + 1)
+        why = _binding_wait_end_reason(
+            SchedulingAttempt(view, old_memory, pod), after.now(process) + 1
+        )
         if why is None or (
             why == _ALL_BOUND_REASON and _can_reach_volumes(view, pod, assumed.node_name)
         ):
@@ -175,18 +184,18 @@ def scheduler_records_volume_write_versions(
 
     Without it, a stale cache would look as if the claim had been returned.
     """
-    for seen in observed:
-        request = seen.request
+    for event in observed:
+        request = event.request
         if (
             not isinstance(request, Update)
-            or not seen.response.ok
-            or not is_scheduler(seen.process)
+            or not event.response.ok
+            or not is_scheduler(event.process)
         ):
             continue
-        write = request.obj.kind, key_of(request.obj), seen.response.resource_version
-        assumed = after.processes[seen.process].memory.assumed
-        running = before.processes[seen.process].running.values()
+        write = request.obj.kind, key_of(request.obj), event.response.resource_version
+        assumed = after.processes[event.process].memory.assumed
+        running = before.processes[event.process].running.values()
         keys = [each.key for each in running if each.request is request]
-        is_lost = all(key in assumed and write not in assumed[key].written for key in keys)
-        if keys and is_lost and write[0] in (CLAIM, VOLUME):
-            yield f"{seen.sentence()}, but will not wait for its cache to show that write"
+        is_unrecorded = all(key in assumed and write not in assumed[key].written for key in keys)
+        if keys and is_unrecorded and write[0] in (CLAIM, VOLUME):
+            yield f"{event.sentence()}, but will not wait for its cache to show that write"

@@ -1,4 +1,8 @@
-"""Applies ``field_constraints``, and the rules between fields, to an object's structs."""
+"""Applies single-field constraints and cross-field rules to each struct in an object.
+
+The module ``field_constraints`` holds the constraint table and describes its syntax. A struct is a
+Go API type, named like ``core/v1/PodSpec``.
+"""
 
 from __future__ import annotations
 
@@ -44,33 +48,47 @@ _SKIPPED_STRUCTS = ("meta/v1/ObjectMeta", "apiextensions/v1/CustomResourceValida
 
 @cache
 def constraints_by_struct() -> Mapping[str, tuple[tuple[str, str], ...]]:
-    """Return the entries of the table by struct, each with its ``+Gate``, ``-Gate`` or ""."""
-    found: dict[str, tuple[tuple[str, str], ...]] = {}
+    """Parse ``FIELD_CONSTRAINTS`` into (gate, entry) pairs by struct name.
+
+    The gate is ``+Gate``, ``-Gate`` or "" for an entry that always applies.
+    """
+    by_struct: dict[str, tuple[tuple[str, str], ...]] = {}
     group = ""
     for first, *entries in map(str.split, filter(None, FIELD_CONSTRAINTS.splitlines())):
         if first[0] == "[":
             group = first[1:-1] if "/" in first else f"{first[1:-1]}/v1"
             continue
+        # After an optional gate, the first word lists the structs.
         gate, first = (first, entries.pop(0)) if first[0] in "+-" else ("", first)
         for name in (f"{group}/{each}" for each in first.split(",")):
-            found[name] = (*found.get(name, ()), *((gate, each) for each in entries))
-    return found
+            by_struct[name] = (*by_struct.get(name, ()), *((gate, each) for each in entries))
+    return by_struct
 
 
 def validate_field_constraints(obj: Any, disabled: frozenset[str]) -> Causes:
     """Validate a defaulted object of a built-in kind. ``disabled``: the gates that are off."""
-    row = kind_by_name(obj.kind)
-    name = struct_name_of(row.api_version, row.kind) if row.name == row.kind else None
-    if name is not None:
+    kind_info = kind_by_name(obj.kind)
+    struct_name = (
+        struct_name_of(kind_info.api_version, kind_info.kind)
+        if kind_info.name == kind_info.kind
+        else None
+    )
+    if struct_name is not None:
         data = encode_object(obj)
         data["metadata"].pop("managedFields", None)
         data.pop("status", None)
-        yield from _validate_recursively(pods.with_claim_volumes(freeze(data)), name, "", disabled)
+        yield from _validate_recursively(
+            pods.with_claim_volumes(freeze(data)), struct_name, "", disabled
+        )
 
 
 def _validate_recursively(
     value: FrozenJson, type: str, path: str, disabled: frozenset[str]
 ) -> Causes:
+    """Validate ``value`` and every struct nested in it.
+
+    ``type`` is a struct name, prefixed with ``[]`` for a list or ``{}`` for a map of that struct.
+    """
     if type.startswith(("[]", "{}")):
         for key, item in value.items() if type[0] == "{" else enumerate(value):
             yield from _validate_recursively(item, type[2:], f"{path}[{key}]", disabled)
@@ -80,6 +98,7 @@ def _validate_recursively(
     for gate, entry in constraints_by_struct().get(type, ()):
         if not gate:
             yield from _apply_constraint(value, entry, path)
+        # A -Gate entry applies if the gate is off, and a +Gate entry if it is on.
         elif (gate[1:] in disabled) == (gate[0] == "-"):
             note = f" (the feature gate {gate[1:]} is {'off' if gate[0] == '-' else 'on'})"
             yield from (
@@ -90,6 +109,7 @@ def _validate_recursively(
         yield from CROSS_FIELD_VALIDATORS[type](value, path)
     fields = struct_fields(type)
     for key, item in value.items():
+        # Only struct names contain a slash; scalar fields have nothing to descend into.
         if item is not None and key in fields and "/" in fields[key].type:
             yield from _validate_recursively(
                 item, fields[key].type, join_field_path(path, key), disabled
@@ -97,24 +117,25 @@ def _validate_recursively(
 
 
 def _apply_constraint(value: UntypedFields, entry: str, path: str) -> Causes:
+    """Apply one table entry (``field:checks``, ``=a|b`` or ``?a|b``) to a struct."""
     if entry[0] in "=?":
         keys = entry[1:].split("|")
-        given = sum(value.get(key) is not None for key in keys)
-        if given > 1 or (not given and entry[0] == "="):
-            what = f"expected {'exactly' if entry[0] == '=' else 'at most'} one of"
-            yield Cause(path, INVALID if given else REQUIRED, f"{what} {', '.join(keys)}")
+        set_count = sum(value.get(key) is not None for key in keys)
+        if set_count > 1 or (not set_count and entry[0] == "="):
+            expected = f"expected {'exactly' if entry[0] == '=' else 'at most'} one of"
+            yield Cause(path, INVALID if set_count else REQUIRED, f"{expected} {', '.join(keys)}")
         return
     field, _, checks = entry.partition(":")
-    key, dot, below = field.partition(".")
-    found, at = value.get(key), join_field_path(path, key)
+    key, dot, subfield = field.partition(".")
+    field_value, field_path = value.get(key), join_field_path(path, key)
     if dot:
-        for item, place in _items_with_paths(found, at):
-            yield from _apply_constraint(item, f"{below}:{checks}", place)
-    elif checks[0] == "!" and found in (None, "", ()):
-        yield Cause(at, REQUIRED, MISSING_FIELD_MESSAGE)
-    elif found is not None:
+        for item, item_path in _items_with_paths(field_value, field_path):
+            yield from _apply_constraint(item, f"{subfield}:{checks}", item_path)
+    elif checks[0] == "!" and field_value in (None, "", ()):
+        yield Cause(field_path, REQUIRED, MISSING_FIELD_MESSAGE)
+    elif field_value is not None:
         for check in checks.split(","):
-            yield from _apply_field_check(found, check, at)
+            yield from _apply_field_check(field_value, check, field_path)
 
 
 def _items_with_paths(value: FrozenJson, path: str) -> Iterator[tuple[Any, str]]:
@@ -126,6 +147,7 @@ def _items_with_paths(value: FrozenJson, path: str) -> Iterator[tuple[Any, str]]
 
 
 def _apply_field_check(value: FrozenJson, check: str, path: str) -> Causes:
+    """Apply one check to a field that is set; value checks apply to each item of a list."""
     if check == "no":
         yield Cause(path, FORBIDDEN, "may not be set")
     elif check == "alone":
@@ -136,30 +158,37 @@ def _apply_field_check(value: FrozenJson, check: str, path: str) -> Causes:
             unit = "characters" if isinstance(value, str) else "items"
             yield Cause(path, TOO_LONG, f"must have at most {check[2:]} {unit}")
     elif check.startswith("unique"):
-        key, seen = check.partition("=")[2], set()
-        for item, at in _items_with_paths(value, path):
-            each = string_field(item, key) if key else item
-            if each in seen:
-                what = describe_json_value(each) if isinstance(each, str) else "the item"
-                yield Cause(
-                    join_field_path(at, key).rstrip("."), DUPLICATE, f"{what} is given twice"
+        key, identities = check.partition("=")[2], set()
+        for item, item_path in _items_with_paths(value, path):
+            identity = string_field(item, key) if key else item
+            if identity in identities:
+                described = (
+                    describe_json_value(identity) if isinstance(identity, str) else "the item"
                 )
-            seen.add(each)
+                yield Cause(
+                    join_field_path(item_path, key).rstrip("."),
+                    DUPLICATE,
+                    f"{described} is given twice",
+                )
+            identities.add(identity)
     elif check != "!":
-        for item, at in _items_with_paths(value, path):
-            yield from _apply_value_check(item, check, at)
+        for item, item_path in _items_with_paths(value, path):
+            yield from _apply_value_check(item, check, item_path)
 
 
 def _apply_value_check(value: FrozenJson, check: str, path: str) -> Causes:
+    """Check one value against an enum (``A|B``), a range (``M..N``) or a named format."""
     if "|" in check:
         yield from validate_one_of(value, tuple(filter(None, check.split("|"))), path)
     elif ".." in check:
-        least, _, most = check.partition("..")
+        minimum, _, maximum = check.partition("..")
         number = value if isinstance(value, int) else parse_quantity(str(value))
-        if number < int(least) or (most and number > int(most)):
-            expected = f"{least} to {most}" if most else f"at least {least}"
+        if number < int(minimum) or (maximum and number > int(maximum)):
+            expected = f"{minimum} to {maximum}" if maximum else f"at least {minimum}"
             yield Cause(path, INVALID, f"expected {expected}, found {value}")
-    elif (why := FORMAT_CHECKS[check](value)) is not None:
+    elif (error := FORMAT_CHECKS[check](value)) is not None:
         yield Cause(
-            path, INVALID, f"{describe_json_value(value)}: {why}" if isinstance(value, str) else why
+            path,
+            INVALID,
+            f"{describe_json_value(value)}: {error}" if isinstance(value, str) else error,
         )

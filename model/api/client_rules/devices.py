@@ -1,4 +1,7 @@
-"""Rules between the fields of DRA objects. Models ``pkg/apis/resource/validation``."""
+"""Cross-field validation of Dynamic Resource Allocation (DRA) objects.
+
+Models ``pkg/apis/resource/validation``.
+"""
 
 from __future__ import annotations
 
@@ -16,19 +19,22 @@ MAX_DEVICE_ATTRIBUTES = 32
 
 def _validate_device_claim(claim: UntypedFields, path: str) -> Causes:
     """Validate that constraints and configurations name requests of the claim."""
-    names = []
+    request_names = []
     for _, request in enumerate_list_field(claim, "requests"):
-        names.append(name := string_field(request, "name"))
-        names += (
+        request_names.append(name := string_field(request, "name"))
+        request_names += (
             f"{name}/{string_field(e, 'name')}"
             for _, e in enumerate_list_field(request, "firstAvailable")
         )
     for key in ("constraints", "config"):
         for number, entry in enumerate_list_field(claim, key):
-            for place, name in enumerate(entry.get("requests") or ()):
-                if name not in names:
-                    what = f"{name!r} is not a request of the claim ({', '.join(names) or 'none'})"
-                    yield Cause(f"{path}.{key}[{number}].requests[{place}]", INVALID, what)
+            for index, name in enumerate(entry.get("requests") or ()):
+                if name not in request_names:
+                    message = (
+                        f"{name!r} is not a request of the claim "
+                        f"({', '.join(request_names) or 'none'})"
+                    )
+                    yield Cause(f"{path}.{key}[{number}].requests[{index}]", INVALID, message)
 
 
 def _validate_device_toleration(toleration: UntypedFields, path: str) -> Causes:
@@ -38,22 +44,26 @@ def _validate_device_toleration(toleration: UntypedFields, path: str) -> Causes:
 
 def _validate_resource_slice_spec(spec: UntypedFields, path: str) -> Causes:
     for number, device in enumerate_list_field(spec, "devices"):
-        at = f"{path}.devices[{number}]"
+        device_path = f"{path}.devices[{number}]"
         has_nodes = any(key in device for key in ("nodeName", "nodeSelector", "allNodes"))
         if has_nodes != bool(spec.get("perDeviceNodeSelection")):
-            what = "must select nodes if, and only if, perDeviceNodeSelection is true"
-            yield Cause(at, INVALID, what)
+            message = "must select nodes if, and only if, perDeviceNodeSelection is true"
+            yield Cause(device_path, INVALID, message)
         capacity = nested_object(device, "capacity")
         if len(nested_object(device, "attributes")) + len(capacity) > MAX_DEVICE_ATTRIBUTES:
             yield Cause(
-                at, INVALID, f"must have at most {MAX_DEVICE_ATTRIBUTES} attributes and capacities"
+                device_path,
+                INVALID,
+                f"must have at most {MAX_DEVICE_ATTRIBUTES} attributes and capacities",
             )
         if ("bindingConditions" in device) != ("bindingFailureConditions" in device):
-            yield Cause(at, INVALID, "bindingConditions and bindingFailureConditions go together")
+            yield Cause(
+                device_path, INVALID, "bindingConditions and bindingFailureConditions go together"
+            )
         for name in () if device.get("allowMultipleAllocations") else capacity:
             if "requestPolicy" in nested_object(capacity, name):
-                what = "requires allowMultipleAllocations: true"
-                yield Cause(f"{at}.capacity[{name}].requestPolicy", FORBIDDEN, what)
+                message = "requires allowMultipleAllocations: true"
+                yield Cause(f"{device_path}.capacity[{name}].requestPolicy", FORBIDDEN, message)
 
 
 DRA_STRUCT_VALIDATORS: Mapping[str, StructValidator] = {

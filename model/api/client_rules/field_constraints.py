@@ -7,11 +7,15 @@ is on or off. A field may be a dotted path. The constraints are:
 - ``!``: required. ``no``: forbidden. All others apply only to a field that is set.
 - ``<=N``: at most N characters or items. ``alone``: a ``*`` must be the only item.
 - ``unique``, ``unique=key``: no two items are equal, or have the same ``key``.
-- ``A|B``: one of these values. ``M..N``: a number in this range; N may be omitted.
+- ``A|B``: one of these values (``A|`` for only one). ``M..N``: a number in this range; N may be
+  omitted.
 - a format in ``formats.FORMAT_CHECKS``.
 
 The last two forms apply to each item of a list. ``=a|b`` in place of a field requires exactly one
 of these fields, and ``?a|b`` at most one. Rules that ``validation`` has are not repeated here.
+
+For example, ``CounterSet name:!,label`` says that a CounterSet's name is required and must be a DNS
+label.
 """
 
 FIELD_CONSTRAINTS = """

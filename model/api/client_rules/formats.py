@@ -1,4 +1,7 @@
-"""The formats that ``field_constraints`` names. Each returns an error, or None if valid."""
+"""Checks for the value formats that the table in ``field_constraints`` names.
+
+Each returns an error message, or None if the value is valid.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +31,7 @@ def _first_error(*reasons: str | None) -> str | None:
 
 
 def _struct_format(name: str) -> FormatCheck:
+    """Return a check that reports the first error of a value as the struct ``name``."""
     return lambda value: _first_error(*(each.message for each in validate_struct(value, name, "")))
 
 
@@ -38,20 +42,27 @@ def _driver_name_error(text: str) -> str | None:
 def _ambiguous_ip_error(text: str) -> str | None:
     """Check that a well-formed address or CIDR means the same to every program."""
     try:
-        found = ip_interface(text.strip())
+        interface = ip_interface(text.strip())
     except ValueError:
         return None
-    if getattr(found.ip, "ipv4_mapped", None):
+    if getattr(interface.ip, "ipv4_mapped", None):
         return "must not be an IPv4-mapped IPv6 address"
-    is_exact = found.ip == found.network.network_address
-    return None if is_exact else f"must not have bits set beyond the prefix; use {found.network}"
+    has_no_host_bits = interface.ip == interface.network.network_address
+    return (
+        None
+        if has_no_host_bits
+        else f"must not have bits set beyond the prefix; use {interface.network}"
+    )
 
 
 def _noncanonical_ip_error(text: str) -> str | None:
+    """Check that a well-formed address or CIDR is unambiguous and in canonical form."""
     if name_formats.ip_address_error(address := text.partition("/")[0]):
         return None
-    short = str(ip_interface(address).ip)
-    return _ambiguous_ip_error(text) or (None if short == address else f"must be written {short}")
+    canonical = str(ip_interface(address).ip)
+    return _ambiguous_ip_error(text) or (
+        None if canonical == address else f"must be written {canonical}"
+    )
 
 
 def _attribute_name_error(text: str) -> str | None:
@@ -69,8 +80,12 @@ def _template_metadata_error(metadata: UntypedFields) -> str | None:
         *validate_labels(nested_object(metadata, "labels"), ""),
         *validate_annotations(nested_object(metadata, "annotations")),
     )
-    others = sorted(set(metadata) - {"labels", "annotations"})
-    return f"{others[0]} cannot be set" if others else _first_error(*(c.message for c in causes))
+    forbidden_keys = sorted(set(metadata) - {"labels", "annotations"})
+    return (
+        f"{forbidden_keys[0]} cannot be set"
+        if forbidden_keys
+        else _first_error(*(c.message for c in causes))
+    )
 
 
 def _secret_reference_error(reference: UntypedFields) -> str | None:
@@ -81,10 +96,13 @@ def _secret_reference_error(reference: UntypedFields) -> str | None:
 
 
 def _metric_target_format(*counts: int) -> FormatCheck:
-    """Return a check that a metric target has this many of ``value`` and ``averageValue``."""
-    what = "expected either value or averageValue"
+    """Return a check on how many of ``value`` and ``averageValue`` a metric target sets.
+
+    ``counts`` lists the allowed numbers.
+    """
+    message = "expected either value or averageValue"
     return lambda target: (
-        None if ("value" in target) + ("averageValue" in target) in counts else what
+        None if ("value" in target) + ("averageValue" in target) in counts else message
     )
 
 

@@ -1,4 +1,7 @@
-"""Rules between the fields of other kinds than pods and DRA's. Models ``pkg/apis/*/validation``."""
+"""Cross-field validation of all kinds except pods and Dynamic Resource Allocation.
+
+Models ``pkg/apis/*/validation``.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +29,14 @@ def _validate_job_name(job: UntypedFields, path: str) -> Causes:
     """Validate a Job's name, which its pods get as a label and, with an index, as a hostname."""
     name, spec = string_field(nested_object(job, "metadata"), "name"), nested_object(job, "spec")
     if len(name) > 63 and not spec.get("manualSelector"):
-        what = f"has {len(name)} characters, but its pods' label job-name allows at most 63"
-        yield Cause("metadata.name", INVALID, what)
+        message = f"has {len(name)} characters, but its pods' label job-name allows at most 63"
+        yield Cause("metadata.name", INVALID, message)
     elif name and spec.get("completionMode") == "Indexed" and (spec.get("completions") or 0) > 0:
         hostname = f"{name}-{spec['completions'] - 1}"
-        if (why := dns_label_error(hostname)) is not None:
-            yield Cause("metadata.name", INVALID, f"a pod's hostname would be {hostname!r}: {why}")
+        if (error := dns_label_error(hostname)) is not None:
+            yield Cause(
+                "metadata.name", INVALID, f"a pod's hostname would be {hostname!r}: {error}"
+            )
 
 
 def _validate_claim_data_source(spec: UntypedFields, path: str) -> Causes:
@@ -41,8 +46,8 @@ def _validate_claim_data_source(spec: UntypedFields, path: str) -> Causes:
     group = reference.get("apiGroup") or None
     yield from validate_format(group, dns_subdomain_error, f"{path}.dataSourceRef.apiGroup")
     if group is None and reference.get("kind") != "PersistentVolumeClaim":
-        what = "must be PersistentVolumeClaim if there is no apiGroup"
-        yield Cause(f"{path}.dataSourceRef.kind", INVALID, what)
+        message = "must be PersistentVolumeClaim if there is no apiGroup"
+        yield Cause(f"{path}.dataSourceRef.kind", INVALID, message)
     if source is not None and source != reference:
         yield Cause(f"{path}.dataSource", INVALID, "must match dataSourceRef")
 
@@ -62,6 +67,7 @@ _RESOURCES_BY_QUOTA_SCOPE = {
     "BestEffort": "pods",
     "VolumeAttributesClass": r"persistentvolumeclaims|requests\.storage",
 }
+"""The pattern of resource names that a scope allows; other scopes allow pods, cpu, memory."""
 
 
 def _resource_name_error(name: str) -> str | None:
@@ -71,7 +77,11 @@ def _resource_name_error(name: str) -> str | None:
 
 
 def _validate_quota_spec(spec: UntypedFields, path: str) -> Causes:
-    hard, at = nested_object(spec, "hard"), f"{path}.scopeSelector.matchExpressions"
+    """Validate a ResourceQuota's resource names and scopes.
+
+    Scopes must not conflict, and each must apply to every standard resource in ``hard``.
+    """
+    hard, terms_path = nested_object(spec, "hard"), f"{path}.scopeSelector.matchExpressions"
     for name in hard:
         yield from validate_format(name, _resource_name_error, f"{path}.hard[{name}]")
     if "storage" in hard:
@@ -84,22 +94,25 @@ def _validate_quota_spec(spec: UntypedFields, path: str) -> Causes:
     ]
     for number, term in enumerate(terms):
         scope, operator = string_field(term, "scopeName"), term.get("operator")
-        yield from validate_one_of(scope, QUOTA_SCOPES, f"{at}[{number}].scopeName")
+        yield from validate_one_of(scope, QUOTA_SCOPES, f"{terms_path}[{number}].scopeName")
         if operator != "Exists" and not scope.endswith("Class"):
-            yield Cause(f"{at}[{number}].operator", INVALID, f"must be Exists for {scope}")
+            yield Cause(f"{terms_path}[{number}].operator", INVALID, f"must be Exists for {scope}")
         if bool(term.get("values")) != (operator in ("In", "NotIn")):
-            what = "must be set if, and only if, the operator is In or NotIn"
-            yield Cause(f"{at}[{number}].values", INVALID, what)
-    selected = [string_field(each, "scopeName") for each in terms]
-    for where, scopes in ((f"{path}.scopes", spec.get("scopes") or ()), (at, selected)):
+            message = "must be set if, and only if, the operator is In or NotIn"
+            yield Cause(f"{terms_path}[{number}].values", INVALID, message)
+    selector_scopes = [string_field(each, "scopeName") for each in terms]
+    for scopes_path, scopes in (
+        (f"{path}.scopes", spec.get("scopes") or ()),
+        (terms_path, selector_scopes),
+    ):
         for scope in filter(QUOTA_SCOPES.__contains__, scopes):
             if f"Not{scope}" in scopes:
-                yield Cause(where, INVALID, f"{scope} and Not{scope} conflict")
+                yield Cause(scopes_path, INVALID, f"{scope} and Not{scope} conflict")
             for name in filter(_QUOTA_RESOURCE_PATTERN.fullmatch, hard):
                 if not re.fullmatch(
                     _RESOURCES_BY_QUOTA_SCOPE.get(scope, f"pods|{_COMPUTE_RESOURCE_PATTERN}"), name
                 ):
-                    yield Cause(where, INVALID, f"the scope {scope} does not apply to {name}")
+                    yield Cause(scopes_path, INVALID, f"the scope {scope} does not apply to {name}")
 
 
 def _validate_limit_range_item(item: UntypedFields, path: str) -> Causes:
@@ -114,19 +127,22 @@ def _validate_limit_range_item(item: UntypedFields, path: str) -> Causes:
 
 
 def _validate_lb_source_ranges(service: UntypedFields, path: str) -> Causes:
+    """Validate the source ranges annotation, unless ``loadBalancerSourceRanges`` overrides it."""
     key, spec = (
         "service.beta.kubernetes.io/load-balancer-source-ranges",
         nested_object(service, "spec"),
     )
-    ranges, at = (
+    ranges, annotation_path = (
         nested_object(service, "metadata", "annotations").get(key),
         f"metadata.annotations[{key}]",
     )
     if ranges is not None and not spec.get("loadBalancerSourceRanges"):
         if spec.get("type") != "LoadBalancer":
-            yield Cause(at, FORBIDDEN, "may only be used when `type` is 'LoadBalancer'")
-        for each in ranges.split(",") if ranges.strip() else ():
-            yield from validate_format(each.strip(), cidr_error, at)
+            yield Cause(
+                annotation_path, FORBIDDEN, "may only be used when `type` is 'LoadBalancer'"
+            )
+        for cidr in ranges.split(",") if ranges.strip() else ():
+            yield from validate_format(cidr.strip(), cidr_error, annotation_path)
 
 
 def _validate_ingress_class_params(reference: UntypedFields, path: str) -> Causes:
@@ -153,8 +169,8 @@ def _validate_flow_rule(rule: UntypedFields, path: str) -> Causes:
 def _validate_flow_schema(schema: UntypedFields, path: str) -> Causes:
     is_exempt = string_field(nested_object(schema, "metadata"), "name") == "exempt"
     if nested_object(schema, "spec").get("matchingPrecedence") == 1 and not is_exempt:
-        what = "1 is reserved for the FlowSchema 'exempt'; use 2 to 10000"
-        yield Cause("spec.matchingPrecedence", INVALID, what)
+        message = "1 is reserved for the FlowSchema 'exempt'; use 2 to 10000"
+        yield Cause("spec.matchingPrecedence", INVALID, message)
 
 
 def _validate_priority_level(spec: UntypedFields, path: str) -> Causes:
@@ -163,6 +179,7 @@ def _validate_priority_level(spec: UntypedFields, path: str) -> Causes:
 
 
 def _validate_queuing(queuing: UntypedFields, path: str) -> Causes:
+    # 8 and 64 are the API defaults.
     if queuing.get("handSize", 8) > queuing.get("queues", 64):
         yield Cause(f"{path}.handSize", INVALID, "must not be greater than queues")
 

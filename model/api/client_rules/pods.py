@@ -1,4 +1,7 @@
-"""Rules between the fields of a pod. Models ``pkg/apis/core/validation/validation.go``."""
+"""Cross-field validation of pods.
+
+Models ``pkg/apis/core/validation/validation.go``.
+"""
 
 from __future__ import annotations
 
@@ -40,12 +43,14 @@ def with_claim_volumes(obj: UntypedFields) -> UntypedFields:
         string_field(nested_object(each, "metadata"), "name")
         for each in spec["volumeClaimTemplates"]
     ]
-    template, pod = nested_object(spec, "template"), nested_object(spec, "template", "spec")
-    own = (
-        each for _, each in enumerate_list_field(pod, "volumes") if each.get("name") not in names
+    template, pod_spec = nested_object(spec, "template"), nested_object(spec, "template", "spec")
+    kept_volumes = (
+        each
+        for _, each in enumerate_list_field(pod_spec, "volumes")
+        if each.get("name") not in names
     )
     claims = freeze([{"name": name, "persistentVolumeClaim": {}} for name in names])
-    template = template.set("spec", pod.set("volumes", (*own, *claims)))
+    template = template.set("spec", pod_spec.set("volumes", (*kept_volumes, *claims)))
     return obj.set("spec", spec.set("template", template))
 
 
@@ -67,18 +72,26 @@ _LINUX_ONLY_POD_FIELDS = ("hostUsers", "hostPID", "hostIPC", "shareProcessNamesp
 
 
 def _validate_pod_spec(spec: UntypedFields, path: str) -> Causes:
-    system = string_field(nested_object(spec, "os"), "name")
-    for owner, at in ((spec, path), *_containers_with_paths(spec, path)):
-        context, at = nested_object(owner, "securityContext"), f"{at}.securityContext"
-        for key in filter(context.__contains__, _FORBIDDEN_FIELDS_BY_OS.get(system, ())):
-            yield Cause(f"{at}.{key}", FORBIDDEN, f"cannot be set for a {system} pod")
+    """Validate rules that span a pod spec, such as those on its OS and host namespaces."""
+    os_name = string_field(nested_object(spec, "os"), "name")
+    for owner, field_path in ((spec, path), *_containers_with_paths(spec, path)):
+        context, field_path = (
+            nested_object(owner, "securityContext"),
+            f"{field_path}.securityContext",
+        )
+        for key in filter(context.__contains__, _FORBIDDEN_FIELDS_BY_OS.get(os_name, ())):
+            yield Cause(f"{field_path}.{key}", FORBIDDEN, f"cannot be set for a {os_name} pod")
         if context.get("procMount") == "Unmasked" and spec.get("hostUsers") is not False:
-            yield Cause(f"{at}.procMount", INVALID, "hostUsers must be false to use Unmasked")
+            yield Cause(
+                f"{field_path}.procMount", INVALID, "hostUsers must be false to use Unmasked"
+            )
         if nested_object(context, "windowsOptions").get("hostProcess") and not spec.get(
             "hostNetwork"
         ):
-            yield Cause(f"{at}.windowsOptions.hostProcess", INVALID, "requires hostNetwork: true")
-    for key in filter(spec.__contains__, _LINUX_ONLY_POD_FIELDS if system == "windows" else ()):
+            yield Cause(
+                f"{field_path}.windowsOptions.hostProcess", INVALID, "requires hostNetwork: true"
+            )
+    for key in filter(spec.__contains__, _LINUX_ONLY_POD_FIELDS if os_name == "windows" else ()):
         yield Cause(f"{path}.{key}", FORBIDDEN, "cannot be set for a windows pod")
     for key in ("hostNetwork", "setHostnameAsFQDN") if "hostnameOverride" in spec else ():
         if spec.get(key):
@@ -86,16 +99,18 @@ def _validate_pod_spec(spec: UntypedFields, path: str) -> Causes:
     for number, sysctl in enumerate_list_field(nested_object(spec, "securityContext"), "sysctls"):
         for key, pattern in _HOST_NAMESPACE_SYSCTLS.items():
             if spec.get(key) and re.match(pattern, string_field(sysctl, "name")):
-                at = f"{path}.securityContext.sysctls[{number}].name"
-                yield Cause(at, INVALID, f"may not be set with {key}: true")
-    for container, at in _containers_with_paths(spec, path):
-        yield from _validate_container_references(container, spec, at)
+                field_path = f"{path}.securityContext.sysctls[{number}].name"
+                yield Cause(field_path, INVALID, f"may not be set with {key}: true")
+    for container, field_path in _containers_with_paths(spec, path):
+        yield from _validate_container_references(container, spec, field_path)
         if container.get("volumeDevices") and spec.get("hostUsers") is False:
-            yield Cause(f"{at}.volumeDevices", FORBIDDEN, "may not be set with hostUsers: false")
+            yield Cause(
+                f"{field_path}.volumeDevices", FORBIDDEN, "may not be set with hostUsers: false"
+            )
     for number, container in enumerate_list_field(spec, "containers"):
         if container.get("restartPolicyRules") and not container.get("restartPolicy"):
-            at = f"{path}.containers[{number}].restartPolicy"
-            yield Cause(at, REQUIRED, "must be set with restartPolicyRules")
+            field_path = f"{path}.containers[{number}].restartPolicy"
+            yield Cause(field_path, REQUIRED, "must be set with restartPolicyRules")
     yield from _validate_overhead(nested_object(spec, "overhead"), f"{path}.overhead")
     if "resources" in spec:
         yield from _validate_pod_resources(spec, f"{path}.resources")
@@ -105,6 +120,7 @@ _HOST_NAMESPACE_SYSCTLS = {
     "hostNetwork": "net[./]",
     "hostIPC": "kernel[./](shm|msg|sem)|fs[./]mqueue[./]",
 }
+"""The pattern of the sysctls that are forbidden when each host namespace is shared."""
 
 
 def _validate_container_references(
@@ -113,50 +129,59 @@ def _validate_container_references(
     """Validate the container's references to the pod's volumes and resource claims."""
     volumes = {each.get("name"): each for _, each in enumerate_list_field(spec, "volumes")}
 
-    def volume(name: str, at: str, *types: str) -> Causes:
+    def volume(name: str, field_path: str, *types: str) -> Causes:
         if name not in volumes:
-            yield Cause(at, NOT_FOUND, f"the pod has no volume {name!r}")
+            yield Cause(field_path, NOT_FOUND, f"the pod has no volume {name!r}")
         elif not any(each in volumes[name] for each in types):
-            yield Cause(at, INVALID, f"the volume {name!r} must be of type {' or '.join(types)}")
+            yield Cause(
+                field_path, INVALID, f"the volume {name!r} must be of type {' or '.join(types)}"
+            )
 
     for number, device in enumerate_list_field(container, "volumeDevices"):
-        at, name = f"{path}.volumeDevices[{number}]", string_field(device, "name")
-        yield from volume(name, f"{at}.name", "persistentVolumeClaim", "ephemeral")
+        field_path, name = f"{path}.volumeDevices[{number}]", string_field(device, "name")
+        yield from volume(name, f"{field_path}.name", "persistentVolumeClaim", "ephemeral")
         for _, mount in enumerate_list_field(container, "volumeMounts"):
             if mount.get("name") == name or mount.get("mountPath") == device.get("devicePath"):
-                yield Cause(at, INVALID, "its name and path must not also be in volumeMounts")
+                yield Cause(
+                    field_path, INVALID, "its name and path must not also be in volumeMounts"
+                )
     for number, variable in enumerate_list_field(container, "env"):
         if name := string_field(nested_object(variable, "valueFrom", "fileKeyRef"), "volumeName"):
-            at = f"{path}.env[{number}].valueFrom.fileKeyRef.volumeName"
-            yield from volume(name, at, "emptyDir")
+            field_path = f"{path}.env[{number}].valueFrom.fileKeyRef.volumeName"
+            yield from volume(name, field_path, "emptyDir")
     claims = [
         string_field(each, "name") for _, each in enumerate_list_field(spec, "resourceClaims")
     ]
     for number, claim in enumerate_list_field(nested_object(container, "resources"), "claims"):
         if (name := string_field(claim, "name")) and name not in claims:
-            what = f"{name!r} is not in the pod's resourceClaims ({', '.join(claims) or 'none'})"
-            yield Cause(f"{path}.resources.claims[{number}]", NOT_FOUND, what)
+            message = f"{name!r} is not in the pod's resourceClaims ({', '.join(claims) or 'none'})"
+            yield Cause(f"{path}.resources.claims[{number}]", NOT_FOUND, message)
 
 
 def _validate_container(container: UntypedFields, path: str) -> Causes:
-    whole = [
+    # An entry with only a name uses the whole claim, so it overlaps any entry that names one
+    # request of that claim.
+    whole_claims = [
         each
         for _, each in enumerate_list_field(nested_object(container, "resources"), "claims")
         if len(each) < 2
     ]
     for number, claim in enumerate_list_field(nested_object(container, "resources"), "claims"):
-        if "request" in claim and claim.discard("request") in whole:
+        if "request" in claim and claim.discard("request") in whole_claims:
             yield Cause(f"{path}.resources.claims[{number}]", DUPLICATE, "the claim is given twice")
     for number, mount in enumerate_list_field(container, "volumeMounts"):
-        at, propagation = f"{path}.volumeMounts[{number}]", mount.get("mountPropagation", "None")
+        mount_path, propagation = (
+            f"{path}.volumeMounts[{number}]",
+            mount.get("mountPropagation", "None"),
+        )
         is_privileged = nested_object(container, "securityContext").get("privileged")
         if propagation == "Bidirectional" and not is_privileged:
-            what = "Bidirectional is available only to privileged containers"
-            yield Cause(f"{at}.mountPropagation", FORBIDDEN, what)
+            message = "Bidirectional is available only to privileged containers"
+            yield Cause(f"{mount_path}.mountPropagation", FORBIDDEN, message)
         is_recursive = mount.get("recursiveReadOnly") in ("Enabled", "IfPossible")
         if is_recursive and (not mount.get("readOnly") or propagation != "None"):
-            what = "requires readOnly: true and no mountPropagation"
-            yield Cause(f"{at}.recursiveReadOnly", FORBIDDEN, what)
+            message = "requires readOnly: true and no mountPropagation"
+            yield Cause(f"{mount_path}.recursiveReadOnly", FORBIDDEN, message)
 
 
 def _validate_huge_pages(amounts: UntypedFields, path: str) -> Causes:
@@ -172,10 +197,11 @@ def _validate_huge_pages(amounts: UntypedFields, path: str) -> Causes:
 def _validate_overhead(amounts: UntypedFields, path: str) -> Causes:
     yield from _validate_huge_pages(amounts, path)
     for name, amount in amounts.items():
+        # An extended resource (one with a domain) must be a whole number.
         if "/" in name and parse_quantity(str(amount), 1000) % 1000:
             yield Cause(f"{path}[{name}]", INVALID, f"{amount}: must be an integer")
-    has_pages = any(name.startswith("hugepages-") for name in amounts)
-    if has_pages and "cpu" not in amounts and "memory" not in amounts:
+    has_huge_pages = any(name.startswith("hugepages-") for name in amounts)
+    if has_huge_pages and "cpu" not in amounts and "memory" not in amounts:
         yield Cause(path, FORBIDDEN, "HugePages require cpu or memory")
 
 
@@ -210,8 +236,8 @@ def _validate_match_label_keys(term: UntypedFields, path: str) -> Causes:
             yield Cause(f"{path}.{key}", FORBIDDEN, "must not be set without a labelSelector")
     for number, key in enumerate(term.get("matchLabelKeys") or ()):
         if key in (term.get("mismatchLabelKeys") or ()):
-            what = f"{key!r} is also in mismatchLabelKeys"
-            yield Cause(f"{path}.matchLabelKeys[{number}]", INVALID, what)
+            message = f"{key!r} is also in mismatchLabelKeys"
+            yield Cause(f"{path}.matchLabelKeys[{number}]", INVALID, message)
 
 
 _APP_ARMOR_ANNOTATION_PREFIX = "container.apparmor.security.beta.kubernetes.io/"
@@ -226,32 +252,35 @@ _ANNOTATION_FORMATS = {
         "runtime/default, unconfined or localhost/PROFILE",
     ),
 }
+"""(pattern, description for the error message) by annotation key or key prefix."""
 
 
 def _validate_pod_annotations(pod: UntypedFields, path: str) -> Causes:
-    names = [each.get("name") for each, _ in _containers_with_paths(nested_object(pod, "spec"), "")]
-    names += [
+    container_names = [
+        each.get("name") for each, _ in _containers_with_paths(nested_object(pod, "spec"), "")
+    ]
+    container_names += [
         each.get("name")
         for _, each in enumerate_list_field(nested_object(pod, "spec"), "ephemeralContainers")
     ]
     for key, value in nested_object(pod, "metadata", "annotations").items():
-        at, is_profile = (
+        annotation_path, is_app_armor = (
             join_field_path(path, f"metadata.annotations[{key}]"),
             key.startswith(_APP_ARMOR_ANNOTATION_PREFIX),
         )
         pattern, expected = _ANNOTATION_FORMATS.get(
-            _APP_ARMOR_ANNOTATION_PREFIX if is_profile else key, ("", "")
+            _APP_ARMOR_ANNOTATION_PREFIX if is_app_armor else key, ("", "")
         )
         if pattern and not re.fullmatch(pattern, value):
-            yield Cause(at, INVALID, f"expected {expected}, found {value!r}")
-        if is_profile and key.removeprefix(_APP_ARMOR_ANNOTATION_PREFIX) not in names:
-            yield Cause(at, INVALID, "the pod has no such container")
+            yield Cause(annotation_path, INVALID, f"expected {expected}, found {value!r}")
+        if is_app_armor and key.removeprefix(_APP_ARMOR_ANNOTATION_PREFIX) not in container_names:
+            yield Cause(annotation_path, INVALID, "the pod has no such container")
 
 
 def _validate_app_armor_profile(profile: UntypedFields, path: str) -> Causes:
     if (profile.get("type") == "Localhost") != ("localhostProfile" in profile):
-        what = "must be set if, and only if, type is Localhost"
-        yield Cause(f"{path}.localhostProfile", INVALID, what)
+        message = "must be set if, and only if, type is Localhost"
+        yield Cause(f"{path}.localhostProfile", INVALID, message)
 
 
 def _validate_resource_divisor(selector: UntypedFields, path: str) -> Causes:
@@ -261,21 +290,21 @@ def _validate_resource_divisor(selector: UntypedFields, path: str) -> Causes:
     )
     pattern = "0|1m?" if resource.endswith(".cpu") else "0|1([kMGTPE]|[KMGTPE]i)?"
     if not re.fullmatch(pattern, str(divisor)):
-        what = f"expected 1m or 1 for cpu, or a unit like 1Mi for bytes, found {divisor}"
-        yield Cause(f"{path}.divisor", INVALID, what)
+        message = f"expected 1m or 1 for cpu, or a unit like 1Mi for bytes, found {divisor}"
+        yield Cause(f"{path}.divisor", INVALID, message)
 
 
 def _validate_projected_paths(volume: UntypedFields, path: str) -> Causes:
-    seen = set()
+    file_paths = set()
     for _, source in enumerate_list_field(volume, "sources"):
         for key in ("secret", "configMap", "downwardAPI"):
             for file in (
                 string_field(each, "path")
                 for _, each in enumerate_list_field(nested_object(source, key), "items")
             ):
-                if file and file in seen:
+                if file and file in file_paths:
                     yield Cause(path, INVALID, f"the path {file!r} is given twice")
-                seen.add(file)
+                file_paths.add(file)
 
 
 def _validate_iscsi_source(source: UntypedFields, path: str) -> Causes:

@@ -1,4 +1,4 @@
-"""Fields that Kubernetes serializes even when they are unset; ``omitempty`` is the opposite.
+"""Fields that Kubernetes serializes even when unset; see ``omitempty`` for the others.
 
 Models the fields in k8s.io/api that lack ``omitempty`` or are non-pointer structs. The model does
 not store these fields. They are added when an object is returned, dropped when one is received, and
@@ -41,17 +41,20 @@ _STRUCTS_WITH_NULL_TIMES = (
     "/ContainerStateRunning",
     "/ContainerStateTerminated",
 )
+"""The name suffixes of the structs whose unset times are serialized as null."""
 
 
 @cache
 def always_serialized_fields(name: str) -> Mapping[str, Any]:
     """Return a struct's always-serialized fields, each with its JSON value when unset."""
-    found, fields = dict(_UNSET_VALUES_BY_STRUCT.get(name, {})), struct_fields(name)
+    unset_values, fields = dict(_UNSET_VALUES_BY_STRUCT.get(name, {})), struct_fields(name)
     if name.endswith(_STRUCTS_WITH_NULL_TIMES):
-        found |= {key: None for key, field in fields.items() if field.type in ("time", "micro")}
+        unset_values |= {
+            key: None for key, field in fields.items() if field.type in ("time", "micro")
+        }
     if name.endswith("Condition") and "status" in fields:
-        found |= {"type": "", "status": ""}
+        unset_values |= {"type": "", "status": ""}
     if "nodeInfo" in fields:
         node_info = struct_fields(fields["nodeInfo"].type)
-        found["nodeInfo"] = {key: "" for key, field in node_info.items() if field.required}
-    return found
+        unset_values["nodeInfo"] = {key: "" for key, field in node_info.items() if field.required}
+    return unset_values

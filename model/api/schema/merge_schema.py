@@ -1,9 +1,9 @@
 """Merge schemas for server-side apply: how objects divide into separately owned fields.
 
 Models the structured-merge-diff schemas that kube-openapi derives from ``x-kubernetes-list-type``
-and ``x-kubernetes-map-type``. A shape describes how one value divides. It comes from the published
-schema tables, from a custom resource's structural schema, or, without a schema, from the value
-itself.
+and ``x-kubernetes-map-type``. A :class:`MergeType`, also called a shape here, describes how one
+value divides. It comes from the published schema tables, from a custom resource's structural
+schema, or, without a schema, from the value itself.
 """
 
 from __future__ import annotations
@@ -70,6 +70,7 @@ class OpenApiMergeType:
 
 @cache
 def _child_merge_type(type: str, name: str) -> MergeType:
+    """Return the merge type of the field ``name`` of ``type``, or of its list or map items."""
     if type.startswith(("[]", "{}")):
         field = openapi.FieldSchema(type[2:], is_atomic=type[2:4] == "[]")
     else:

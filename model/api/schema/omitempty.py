@@ -140,11 +140,11 @@ storage/v1/VolumeNodeResources count
 
 @cache
 def _pointer_fields_by_struct() -> Mapping[str, frozenset[str]]:
-    found: dict[str, set[str]] = {}
+    by_struct: dict[str, set[str]] = {}
     for line in _POINTER_FIELDS_TABLE.split("\n"):
         name, *fields = line.split() or [""]
-        found.setdefault(name, set()).update(fields)
-    return {name: frozenset(fields) for name, fields in found.items()}
+        by_struct.setdefault(name, set()).update(fields)
+    return {name: frozenset(fields) for name, fields in by_struct.items()}
 
 
 _ZERO_VALUES = {"string": "", "byte": "", "bool": False, "int32": 0, "int64": 0, "number": 0}
@@ -154,6 +154,8 @@ def is_serialized(value: Any, name: str, key: str, field: FieldSchema) -> bool:
     """Return whether Kubernetes serializes this value of the field ``key`` of struct ``name``."""
     if value is None:
         return False
+    # The JSONSchemaProps fields matched here, such as minimum, maxLength and
+    # x-kubernetes-preserve-unknown-fields, are pointers.
     if field.required or (
         name.endswith("JSONSchemaProps") and key.startswith(("m", "x-kubernetes-p"))
     ):

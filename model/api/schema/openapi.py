@@ -80,16 +80,16 @@ def struct_fields(name: str) -> Mapping[str, FieldSchema]:
     """Return a struct's fields by JSON name, or raise ``KeyError`` for an unknown struct."""
     fields = {}
     for text in _table_lines_by_struct()[name].removeprefix("# ").split():
-        found = _FIELD_SPEC_RE.match(text)
-        assert found is not None, text
-        fields[found["name"]] = FieldSchema(
-            found["type"],
-            bool(found["required"]),
-            bool(found["atomic"]) or (found["type"].startswith("[]") and found["list"] is None),
-            tuple((found["keys"] or "").split(",")) if found["keys"] else (),
-            found["merge"] or "",
-            tuple((found["strategy"] or "").split(",")) if found["strategy"] else (),
-            tuple((found["values"] or "").split("|")) if found["values"] else (),
+        match = _FIELD_SPEC_RE.match(text)
+        assert match is not None, text
+        fields[match["name"]] = FieldSchema(
+            match["type"],
+            bool(match["required"]),
+            bool(match["atomic"]) or (match["type"].startswith("[]") and match["list"] is None),
+            tuple((match["keys"] or "").split(",")) if match["keys"] else (),
+            match["merge"] or "",
+            tuple((match["strategy"] or "").split(",")) if match["strategy"] else (),
+            tuple((match["values"] or "").split("|")) if match["values"] else (),
         )
     return fields
 
@@ -119,21 +119,24 @@ def validate_against_openapi(
         return
     fields = struct_fields(name)
     for key, value in data.items():
-        at = join_field_path(path, key)
+        field_path = join_field_path(path, key)
         field = fields.get(key)
         if field is None:
-            near = close_matches(key, fields)
+            suggestions = close_matches(key, fields)
             yield UnknownFieldCause(
-                at, UNKNOWN_FIELD, f"unknown field{did_you_mean(key, near)}", near
+                field_path,
+                UNKNOWN_FIELD,
+                f"unknown field{did_you_mean(key, suggestions)}",
+                suggestions,
             )
         elif value is not None:
-            causes = _validate_value(value, field.type, at, strict and key != "status")
+            causes = _validate_value(value, field.type, field_path, strict and key != "status")
             yield from map(_redact_secret_value, causes) if name == _SECRET_STRUCT else causes
             if strict and field.values and isinstance(value, str) and value not in field.values:
-                what = (
+                message = (
                     f"expected one of {', '.join(field.values)}, found {describe_json_value(value)}"
                 )
-                yield Cause(at, NOT_SUPPORTED, what + did_you_mean(value, field.values))
+                yield Cause(field_path, NOT_SUPPORTED, message + did_you_mean(value, field.values))
     for key, field in fields.items() if strict else ():
         if field.required and data.get(key) is None:
             yield Cause(join_field_path(path, key), REQUIRED, "the field is missing")
@@ -184,15 +187,16 @@ def _validate_scalar(value: Any, type: str, path: str) -> Iterator[Cause]:
     if type == "any":
         return
     if type in _INT_MAGNITUDE_BITS:
+        # A float this large is reported as out of range, not as having the wrong type.
         is_huge = isinstance(value, float) and abs(value) >= 2**63
         if isinstance(value, bool) or not (isinstance(value, int) or is_huge):
             yield Cause(
                 path, TYPE_INVALID, f"expected a whole number, found {describe_json_value(value)}"
             )
         elif not -(2 ** _INT_MAGNITUDE_BITS[type]) <= value < 2 ** _INT_MAGNITUDE_BITS[type]:
-            most = 2 ** _INT_MAGNITUDE_BITS[type] - 1
+            maximum = 2 ** _INT_MAGNITUDE_BITS[type] - 1
             yield Cause(
-                path, INVALID, f"expected at most {most}, found {describe_json_value(value)}"
+                path, INVALID, f"expected at most {maximum}, found {describe_json_value(value)}"
             )
     elif type == "bool":
         if not isinstance(value, bool):
@@ -209,11 +213,11 @@ def _validate_scalar(value: Any, type: str, path: str) -> Iterator[Cause]:
         yield from _validate_quantity(value, path)
     elif type == "intstr":
         if isinstance(value, bool) or not isinstance(value, int | str):
-            what = (
+            message = (
                 f"expected a whole number or a percentage "
                 f"like '25%', found {describe_json_value(value)}"
             )
-            yield Cause(path, TYPE_INVALID, what)
+            yield Cause(path, TYPE_INVALID, message)
         elif isinstance(value, int) and not -(2**31) <= value < 2**31:
             yield Cause(
                 path, INVALID, f"expected at most {2**31 - 1}, found {describe_json_value(value)}"
@@ -226,20 +230,20 @@ def _validate_scalar(value: Any, type: str, path: str) -> Iterator[Cause]:
     elif type == "byte" and (not _BASE64_RE.match(value) or len("".join(value.split())) % 4):
         yield Cause(path, INVALID, f"{INVALID_BASE64_MESSAGE}, found {describe_json_value(value)}")
     elif type in ("time", "micro") and parse_time(value) is None:
-        what = f"expected a time like 2026-11-28T13:00:00Z, found {describe_json_value(value)}"
-        yield Cause(path, INVALID, what)
+        message = f"expected a time like 2026-11-28T13:00:00Z, found {describe_json_value(value)}"
+        yield Cause(path, INVALID, message)
     elif type == "micro" and not re.search(r"[.,]\d{6}\D", value):
-        what = (
+        message = (
             f"expected microseconds, as in 2026-11-28T13:00:00.000000Z, "
             f"found {describe_json_value(value)}"
         )
-        yield Cause(path, INVALID, what)
+        yield Cause(path, INVALID, message)
 
 
 def _validate_quantity(value: Any, path: str) -> Iterator[Cause]:
     if isinstance(value, bool) or not isinstance(value, int | float | str):
-        what = f"expected a quantity like 500m or 1Gi, found {describe_json_value(value)}"
-        yield Cause(path, TYPE_INVALID, what)
+        message = f"expected a quantity like 500m or 1Gi, found {describe_json_value(value)}"
+        yield Cause(path, TYPE_INVALID, message)
         return
     try:
         parse_quantity(_quantity_to_text(value))

@@ -48,12 +48,13 @@ class _CompileError(ValueError):
 def validate_cel_rules_compile(definition: CustomResourceDefinition) -> Iterator[Cause]:
     """Yield a cause for each rule of a structurally valid definition that does not compile."""
     schemas = [thaw(version.rest.get("schema")) or {} for version in definition.spec.versions]
-    is_shared = all(same_json(each, schemas[0]) for each in schemas)
-    for number, each in enumerate(schemas[:1] if is_shared else schemas):
-        at = "spec.validation" if is_shared else f"spec.versions[{number}].schema"
-        root = each.get("openAPIV3Schema") or {}
+    # A schema that all versions share is reported once, under spec.validation.
+    is_shared = all(same_json(schema, schemas[0]) for schema in schemas)
+    for number, schema in enumerate(schemas[:1] if is_shared else schemas):
+        schema_path = "spec.validation" if is_shared else f"spec.versions[{number}].schema"
+        root = schema.get("openAPIV3Schema") or {}
         yield from _compile_errors_in_schema(
-            {**root, X_EMBEDDED_RESOURCE: True}, f"{at}.openAPIV3Schema"
+            {**root, X_EMBEDDED_RESOURCE: True}, f"{schema_path}.openAPIV3Schema"
         )
 
 
@@ -61,14 +62,14 @@ def _compile_errors_in_schema(node: Any, path: str) -> Iterator[Cause]:
     if not isinstance(node, Mapping):
         return
     for number, entry in enumerate(node.get(X_VALIDATIONS) or ()):
-        at = f"{path}.{X_VALIDATIONS}[{number}]"
+        rule_path = f"{path}.{X_VALIDATIONS}[{number}]"
         if not str(entry.get("rule") or "").strip():
-            yield Cause(f"{at}.rule", REQUIRED, "rule is not specified")
+            yield Cause(f"{rule_path}.rule", REQUIRED, "rule is not specified")
         for field in ("rule", "messageExpression"):
             if error := compile_error(str(entry.get(field) or ""), node):
-                yield Cause(f"{at}.{field}", INVALID, f"compilation failed: ERROR: {error}")
-    for name, inside in (node.get("properties") or {}).items():
-        yield from _compile_errors_in_schema(inside, f"{path}.properties[{name}]")
+                yield Cause(f"{rule_path}.{field}", INVALID, f"compilation failed: ERROR: {error}")
+    for name, child_schema in (node.get("properties") or {}).items():
+        yield from _compile_errors_in_schema(child_schema, f"{path}.properties[{name}]")
     for key in ("items", "additionalProperties"):
         yield from _compile_errors_in_schema(node.get(key), f"{path}.{key}")
 
@@ -77,6 +78,7 @@ def compile_error(rule: str, node: SchemaNode) -> str:
     """Return the first error of a rule about a value with this schema, or ""."""
     tokens = [each for each in _TOKEN_RE.findall(rule) if not each.startswith("//")]
     try:
+        # The rule ends in an operator, or a lone quote shows an unterminated string.
         if tokens and (tokens[-1] in _OPERATOR_CHARS or {"'", '"'}.intersection(tokens)):
             raise _CompileError("Syntax error: unexpected end of input")
         _check_token_group(_group_by_brackets(tokens), {"self": node, "oldSelf": node})
@@ -106,8 +108,8 @@ def _group_by_brackets(tokens: list[str]) -> list[Any]:
 def _check_token_group(group: list[Any], scope: Mapping[str, SchemaNode]) -> None:
     """Check one bracketed part. ``current`` is the schema of the value so far, if it is known."""
     current, items = EMPTY_SCHEMA, enumerate(group[1:], 1)
-    for at, token in items:
-        following: Any = group[at + 1] if at + 1 < len(group) else ""
+    for position, token in items:
+        following: Any = group[position + 1] if position + 1 < len(group) else ""
         is_call = isinstance(following, list) and following[0] == "("
         if isinstance(token, list):
             _check_token_group(token, scope)
@@ -120,7 +122,7 @@ def _check_token_group(group: list[Any], scope: Mapping[str, SchemaNode]) -> Non
             next(items)
             _check_token_group(following, {**scope, **_macro_variables(token, following, current)})
             current = current if token == "filter" else EMPTY_SCHEMA
-        elif group[at - 1] in (".", ".?"):
+        elif group[position - 1] in (".", ".?"):
             current = _selected_field_schema(current, token)
         elif token in scope or token in _PREDECLARED_IDENTIFIERS.split() or group[0] == "{":
             current = scope.get(token, EMPTY_SCHEMA)
@@ -133,6 +135,7 @@ def _macro_variables(
 ) -> dict[str, SchemaNode]:
     """Return the variables that a call declares if it is a macro, with their schemas."""
     names = []
+    # A macro declares up to two variables first. Item 0 is the opening bracket.
     for name, comma in zip(arguments[1:5:2], arguments[2:5:2], strict=False):
         if comma != "," or not isinstance(name, str) or not name.isidentifier():
             break
@@ -156,8 +159,8 @@ def _selected_field_schema(node: SchemaNode, name: str) -> SchemaNode:
         return EMPTY_SCHEMA
     if not node.get("properties"):
         return _element_schema(node) if node.get("type") == "object" else EMPTY_SCHEMA
-    for field, inside in node["properties"].items():
+    for field, child_schema in node["properties"].items():
         if name in escaped_field_names(field):
-            found: SchemaNode = inside
-            return found
+            schema: SchemaNode = child_schema
+            return schema
     raise _CompileError(f"undefined field '{name}'")

@@ -78,20 +78,24 @@ def validate_cel_rules(
     """Yield a cause for each rule that the value violates. ``old`` is the old value, if known."""
     if value is None:
         return
-    is_same = old is not ABSENT and same_json(old, value)
+    is_unchanged = old is not ABSENT and same_json(old, value)
     for entry in node.get(X_VALIDATIONS) or ():
-        if not is_same or re.search(_OLD_SELF_PATTERN, entry.get("rule", "")):
+        if not is_unchanged or re.search(_OLD_SELF_PATTERN, entry.get("rule", "")):
             yield from _evaluate_rule(entry, value, node, rules, path, old)
     if isinstance(value, dict):
-        before = old if isinstance(old, dict) else {}
+        old_fields = old if isinstance(old, dict) else {}
         for name, item in value.items():
-            inside = property_schema(node, name)
-            if inside:
-                at = join_field_path(path, name) if "properties" in node else f"{path}[{name}]"
-                yield from validate_cel_rules(item, inside, rules, at, before.get(name, ABSENT))
+            child_schema = property_schema(node, name)
+            if child_schema:
+                field_path = (
+                    join_field_path(path, name) if "properties" in node else f"{path}[{name}]"
+                )
+                yield from validate_cel_rules(
+                    item, child_schema, rules, field_path, old_fields.get(name, ABSENT)
+                )
     elif isinstance(value, list) and items_schema(node):
         for number, item in enumerate(value):
-            old_item = item if is_same else _find_old_item(item, old, node)
+            old_item = item if is_unchanged else _find_old_item(item, old, node)
             yield from validate_cel_rules(
                 item, items_schema(node), rules, f"{path}[{number}]", old_item
             )
@@ -107,7 +111,12 @@ def _find_old_item(item: Any, old: Any, node: SchemaNode) -> Any:
 
 
 def _evaluate_rule(
-    entry: Mapping[str, Any], value: Any, node: SchemaNode, rules: CelEvaluator, path: str, old: Any
+    entry: Mapping[str, Any],
+    value: Any,
+    node: SchemaNode,
+    evaluator: CelEvaluator,
+    path: str,
+    old: Any,
 ) -> Iterator[Cause]:
     rule = entry.get("rule", "")
     variables = {"self": _to_cel_value(value, node)}
@@ -118,12 +127,12 @@ def _evaluate_rule(
         if old_self is None and not entry.get("optionalOldSelf"):
             return
         variables["oldSelf"] = CelOptional(old_self) if entry.get("optionalOldSelf") else old_self
-    if not rules.understands(rule):
+    if not evaluator.understands(rule):
         return
-    result = rules.evaluate(rule, variables)
+    result = evaluator.evaluate(rule, variables)
     if result is True:
         return
-    at = (path + entry.get("fieldPath", "")).lstrip(".") or ROOT_FIELD_PATH
+    field_path = (path + entry.get("fieldPath", "")).lstrip(".") or ROOT_FIELD_PATH
     if isinstance(result, CelErrorMessage):
         yield CelEvaluationCause(
             path or ROOT_FIELD_PATH, INVALID, f"{EVALUATION_ERROR_PREFIX}: {result}"
@@ -131,12 +140,12 @@ def _evaluate_rule(
         return
     message = entry.get("message") or f"failed rule: {rule}"
     expression = entry.get("messageExpression")
-    if expression and rules.understands(expression):
-        text = rules.evaluate(expression, variables)
+    if expression and evaluator.understands(expression):
+        text = evaluator.evaluate(expression, variables)
         message = (
             text if isinstance(text, str) and not isinstance(text, CelErrorMessage) else message
         )
-    yield Cause(at, entry.get("reason") or INVALID, message)
+    yield Cause(field_path, entry.get("reason") or INVALID, message)
 
 
 def _reorder_old_value(value: Any, old: Any, node: SchemaNode) -> Any:
@@ -156,8 +165,8 @@ def escaped_field_names(name: str) -> tuple[str, ...]:
     """Return the escaped names by which a rule can refer to a field."""
     if name in _CEL_RESERVED_WORDS.split():
         return name, f"__{name}__"
-    for sign, word in (("__", "underscores"), (".", "dot"), ("-", "dash"), ("/", "slash")):
-        name = name.replace(sign, f"__{word}__")
+    for symbol, word in (("__", "underscores"), (".", "dot"), ("-", "dash"), ("/", "slash")):
+        name = name.replace(symbol, f"__{word}__")
     return (name,)
 
 
@@ -167,10 +176,10 @@ def _to_cel_value(value: Any, node: SchemaNode) -> Any:
         return FormattedString(value, node["format"])
     if isinstance(value, dict):
         return {
-            spelled: _to_cel_value(item, property_schema(node, name) or {})
+            cel_name: _to_cel_value(item, property_schema(node, name) or {})
             for name, item in value.items()
             if item is not None or "properties" not in node
-            for spelled in (escaped_field_names(name) if "properties" in node else (name,))
+            for cel_name in (escaped_field_names(name) if "properties" in node else (name,))
         }
     if isinstance(value, list):
         return [_to_cel_value(item, items_schema(node)) for item in value]

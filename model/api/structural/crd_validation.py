@@ -51,19 +51,19 @@ def validate_crd_schemas(definition: CustomResourceDefinition) -> Causes:
     """Validate the schemas of a definition."""
     spec = definition.spec
     if spec.rest.get("preserveUnknownFields") is True:
-        what = "must be false in order to use defaults in the schema"
-        yield Cause("spec.preserveUnknownFields", INVALID, what)
-    found = [thaw(version.rest.get("schema")) or {} for version in spec.versions]
-    for number, each in enumerate(found):
-        at = f"spec.versions[{number}].schema.openAPIV3Schema"
+        message = "must be false in order to use defaults in the schema"
+        yield Cause("spec.preserveUnknownFields", INVALID, message)
+    schemas = [thaw(version.rest.get("schema")) or {} for version in spec.versions]
+    for number, each in enumerate(schemas):
+        schema_path = f"spec.versions[{number}].schema.openAPIV3Schema"
         root = each.get("openAPIV3Schema")
         if root is None:
-            yield Cause(at, REQUIRED, "schemas are required")
-        elif all(same_json(each, other) for other in found):
+            yield Cause(schema_path, REQUIRED, "schemas are required")
+        elif all(same_json(each, other) for other in schemas):
             if not number:
                 yield from _validate_root_schema(root, "spec.validation.openAPIV3Schema")
         else:
-            yield from _validate_root_schema(root, at)
+            yield from _validate_root_schema(root, schema_path)
 
 
 _UNSUPPORTED_KEYWORDS = (
@@ -111,8 +111,8 @@ def _validate_schema_node(node: Any, path: str, depth: int) -> Causes:
     if node.get(X_PRESERVE_UNKNOWN_FIELDS) is False:
         yield Cause(f"{path}.{X_PRESERVE_UNKNOWN_FIELDS}", INVALID, "must be true or unset")
     if node.get("uniqueItems"):
-        what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
-        yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
+        message = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
+        yield Cause(f"{path}.uniqueItems", FORBIDDEN, message)
     causes = [
         *_validate_child_schemas(node, path, depth),
         *_validate_list_type(node, path),
@@ -128,38 +128,38 @@ def _validate_pattern(node: SchemaNode, path: str) -> Causes:
     if pattern is not None and not isinstance(pattern, str):
         yield Cause(f"{path}.pattern", INVALID, "must be a string")
     elif pattern and isinstance(problem := pattern_syntax_error(pattern), InvalidPattern):
-        what = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
-        yield Cause(f"{path}.pattern", INVALID, what)
+        message = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
+        yield Cause(f"{path}.pattern", INVALID, message)
 
 
 def _validate_child_schemas(node: SchemaNode, path: str, depth: int) -> Causes:
     fields, additional, items = (
         node.get(key) for key in ("properties", "additionalProperties", "items")
     )
-    for name, inside in (fields or {}).items():
-        yield from _validate_schema_node(inside, f"{path}.properties[{name}]", depth + 1)
+    for name, child_schema in (fields or {}).items():
+        yield from _validate_schema_node(child_schema, f"{path}.properties[{name}]", depth + 1)
     if additional is False:
-        what = "must not be false"
-        yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
+        message = "must not be false"
+        yield Cause(f"{path}.additionalProperties", FORBIDDEN, message)
     elif additional is not None:
         if fields and additional is not True:
-            what = "additionalProperties and properties are mutual exclusive"
-            yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
+            message = "additionalProperties and properties are mutual exclusive"
+            yield Cause(f"{path}.additionalProperties", FORBIDDEN, message)
         if additional is not True:
             yield from _validate_schema_node(additional, f"{path}.additionalProperties", depth + 1)
     if isinstance(items, list):
-        what = "items must be a schema object and not an array"
-        yield Cause(f"{path}.items", FORBIDDEN, what)
+        message = "items must be a schema object and not an array"
+        yield Cause(f"{path}.items", FORBIDDEN, message)
     elif items is not None:
         yield from _validate_schema_node(items, f"{path}.items", depth + 1)
     elif node.get("type") == "array":
         yield Cause(f"{path}.items", REQUIRED, "must be specified")
     for key in ("allOf", "anyOf", "oneOf", "not"):
-        given = node.get(key)
-        for number, each in enumerate(given if isinstance(given, list) else [given]):
-            at = f"{path}.{key}" if key == "not" else f"{path}.{key}[{number}]"
+        subschemas = node.get(key)
+        for number, each in enumerate(subschemas if isinstance(subschemas, list) else [subschemas]):
+            child_path = f"{path}.{key}" if key == "not" else f"{path}.{key}[{number}]"
             if each is not None:
-                yield from _validate_combinator_schema(each, node, at, depth + 1)
+                yield from _validate_combinator_schema(each, node, child_path, depth + 1)
 
 
 _FORBIDDEN_IN_COMBINATORS = (
@@ -181,59 +181,59 @@ def _validate_combinator_schema(node: Any, parent: SchemaNode, path: str, depth:
         return
     yield from _validate_pattern(node, path)
     for key in _FORBIDDEN_IN_COMBINATORS:
-        is_type = key == "type" and parent.get(X_INT_OR_STRING)
-        if node.get(key) and not is_type:
+        is_allowed_type = key == "type" and parent.get(X_INT_OR_STRING)
+        if node.get(key) and not is_allowed_type:
             yield Cause(f"{path}.{key}", FORBIDDEN, "must be empty to be structural")
-    for name, inside in (node.get("properties") or {}).items():
-        at = f"{path}.properties[{name}]"
-        known = (parent.get("properties") or {}).get(name)
-        if known is None:
-            what = f"because it is defined in {path}.properties[{name}]"
-            yield Cause(at, REQUIRED, what)
-        yield from _validate_combinator_schema(inside, known or {}, at, depth + 1)
+    for name, child_schema in (node.get("properties") or {}).items():
+        child_path = f"{path}.properties[{name}]"
+        declared = (parent.get("properties") or {}).get(name)
+        if declared is None:
+            message = f"because it is defined in {path}.properties[{name}]"
+            yield Cause(child_path, REQUIRED, message)
+        yield from _validate_combinator_schema(child_schema, declared or {}, child_path, depth + 1)
     items = node.get("items")
     if items is not None:
         yield from _validate_combinator_schema(
             items, parent.get("items") or {}, f"{path}.items", depth + 1
         )
     for key in ("allOf", "anyOf", "oneOf", "not"):
-        given = node.get(key)
-        for each in given if isinstance(given, list) else [given]:
+        subschemas = node.get(key)
+        for each in subschemas if isinstance(subschemas, list) else [subschemas]:
             if each is not None:
                 yield from _validate_combinator_schema(each, parent, f"{path}.{key}", depth + 1)
 
 
 def _validate_list_type(node: SchemaNode, path: str) -> Causes:
     """Validate list types: a list-map must have keys, and its items must declare them."""
-    of_keys, of_type = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
-    keys, type, items = node.get(of_keys) or (), node.get(of_type), node.get("items")
-    yield from validate_one_of(type, ("atomic", "set", "map"), f"{path}.{of_type}")
+    keys_field, type_field = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
+    keys, type, items = node.get(keys_field) or (), node.get(type_field), node.get("items")
+    yield from validate_one_of(type, ("atomic", "set", "map"), f"{path}.{type_field}")
     if type is not None and node.get("type") != "array":
         reason = INVALID if node.get("type") else REQUIRED
-        yield Cause(f"{path}.type", reason, f"must be array if {of_type} is set")
+        yield Cause(f"{path}.type", reason, f"must be array if {type_field} is set")
     if type != "map":
         if keys:
             reason = REQUIRED if type is None else INVALID
-            yield Cause(f"{path}.{of_type}", reason, f"must be map if {of_keys} is set")
+            yield Cause(f"{path}.{type_field}", reason, f"must be map if {keys_field} is set")
         return
     if not keys:
-        yield Cause(f"{path}.{of_keys}", REQUIRED, f"must be set if {of_type} is map")
+        yield Cause(f"{path}.{keys_field}", REQUIRED, f"must be set if {type_field} is map")
     if not isinstance(items, Mapping):
-        yield Cause(f"{path}.items", REQUIRED, f"must be set if {of_type} is map")
+        yield Cause(f"{path}.items", REQUIRED, f"must be set if {type_field} is map")
     elif items.get("type") != "object":
-        yield Cause(f"{path}.items.type", INVALID, f"must be object if {of_type} is map")
+        yield Cause(f"{path}.items.type", INVALID, f"must be object if {type_field} is map")
     else:
         for number, key in enumerate(keys):
             field = (items.get("properties") or {}).get(key)
             if not isinstance(field, Mapping) or key in keys[:number]:
                 yield Cause(
-                    f"{path}.{of_keys}",
+                    f"{path}.{keys_field}",
                     INVALID,
                     "each entry must name a different property of the list's items",
                 )
             elif "default" not in field and key not in (items.get("required") or ()):
-                what = "a list-map key must be required or have a default"
-                yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, what)
+                message = "a list-map key must be required or have a default"
+                yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, message)
 
 
 def _validate_schema_default(node: SchemaNode, path: str) -> Causes:

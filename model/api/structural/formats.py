@@ -10,6 +10,7 @@ from wavetank.model.api.times import parse_time
 
 _HEX = "[0-9a-fA-F]"
 _UUID_PATTERN = rf"{_HEX}{{8}}-?{_HEX}{{4}}-?%s{_HEX}{{3}}-?%s{_HEX}{{3}}-?{_HEX}{{12}}"
+"""A UUID pattern with placeholders for the version digit and the variant digit."""
 
 
 def _regex_matcher(pattern: str) -> Callable[[str], bool]:
@@ -61,5 +62,5 @@ _FORMAT_MATCHERS: Mapping[str, Callable[[str], bool]] = {
 
 def matches_format(text: str, format: str) -> bool:
     """Return whether the text has the format. An unknown format accepts any text."""
-    known = _FORMAT_MATCHERS.get(format)
-    return known is None or known(text)
+    matcher = _FORMAT_MATCHERS.get(format)
+    return matcher is None or matcher(text)

@@ -21,10 +21,10 @@ Causes = Iterator[Cause]
 def validate_crd_names(obj: CustomResourceDefinition) -> Causes:
     """Validate the definition's names, group, scope and versions."""
     spec, names = obj.spec, obj.spec.names
-    wanted = f"{names.plural}.{spec.group}"
-    if obj.metadata.name != wanted:
-        what = f"must be <spec.names.plural>.<spec.group>, which is {wanted!r}"
-        yield Cause("metadata.name", INVALID, what)
+    expected_name = f"{names.plural}.{spec.group}"
+    if obj.metadata.name != expected_name:
+        message = f"must be <spec.names.plural>.<spec.group>, which is {expected_name!r}"
+        yield Cause("metadata.name", INVALID, message)
     yield from validate_required(spec.group, "spec.group", _api_group_error)
     yield from validate_required(spec.scope, "spec.scope")
     yield from validate_one_of(spec.scope or None, ("Cluster", "Namespaced"), "spec.scope")
@@ -55,8 +55,8 @@ def _validate_crd_versions(versions: tuple[CustomResourceVersion, ...]) -> Cause
     if len({version.name for version in versions}) < len(versions):
         yield Cause("spec.versions", INVALID, "must contain unique version names")
     for number, version in enumerate(versions):
-        at = f"spec.versions[{number}]"
-        yield from validate_format(version.name, dns_1035_label_error, f"{at}.name")
+        version_path = f"spec.versions[{number}]"
+        yield from validate_format(version.name, dns_1035_label_error, f"{version_path}.name")
         if not number:
             yield from validate_format(version.name or None, dns_1035_label_error, "spec.version")
         for rule, is_shared in (
@@ -69,8 +69,9 @@ def _validate_crd_versions(versions: tuple[CustomResourceVersion, ...]) -> Cause
                 len({each.rest.get(_PRINTER_COLUMNS_FIELD) for each in versions}) == 1,
             ),
         ):
+            # A setting that all versions share is checked only for the first.
             if not (is_shared and number):
-                yield from rule(version, "spec" if is_shared else at)
+                yield from rule(version, "spec" if is_shared else version_path)
 
 
 def _validate_scale_subresource(version: CustomResourceVersion, path: str) -> Causes:
@@ -78,9 +79,9 @@ def _validate_scale_subresource(version: CustomResourceVersion, path: str) -> Ca
         key = f"{part}ReplicasPath"
         json_path = string_field(nested_object(version.subresources, "scale"), key)
         if not json_path.startswith(f".{part}."):
-            what = f"expected a path like .{part}.replicas"
+            message = f"expected a path like .{part}.replicas"
             yield Cause(
-                f"{path}.subresources.scale.{key}", INVALID if json_path else REQUIRED, what
+                f"{path}.subresources.scale.{key}", INVALID if json_path else REQUIRED, message
             )
 
 
@@ -90,15 +91,15 @@ _PRINTER_COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")
 
 def _validate_printer_columns(version: CustomResourceVersion, path: str) -> Causes:
     for number, column in enumerate_list_field(version.rest, _PRINTER_COLUMNS_FIELD):
-        at = f"{path}.{_PRINTER_COLUMNS_FIELD}[{number}]"
+        column_path = f"{path}.{_PRINTER_COLUMNS_FIELD}[{number}]"
         type, json_path = string_field(column, "type"), string_field(column, "jsonPath")
-        yield from validate_required(string_field(column, "name"), f"{at}.name")
+        yield from validate_required(string_field(column, "name"), f"{column_path}.name")
         if type not in _PRINTER_COLUMN_TYPES:
-            what = f"expected one of {', '.join(_PRINTER_COLUMN_TYPES)}"
-            yield Cause(f"{at}.type", INVALID if type else REQUIRED, what)
+            message = f"expected one of {', '.join(_PRINTER_COLUMN_TYPES)}"
+            yield Cause(f"{column_path}.type", INVALID if type else REQUIRED, message)
         if not json_path.startswith("."):
             yield Cause(
-                f"{at}.JSONPath",
+                f"{column_path}.JSONPath",
                 INVALID if json_path else REQUIRED,
                 "expected a JSON path like .spec.a",
             )

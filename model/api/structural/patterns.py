@@ -27,7 +27,15 @@ _ACCEPT_STATE = 0
 
 
 class Automaton:
-    """A compiled pattern. Each state is (kind, argument, successors)."""
+    """A compiled pattern: a list of states, each (kind, argument, successor indexes).
+
+    The kinds are:
+
+    - ``char``: consumes a character for which the predicate in ``argument`` is true.
+    - ``assert``: continues if the assertion that ``argument`` names holds here.
+    - ``split``: continues at all successors.
+    - ``accept``: the pattern has matched.
+    """
 
     def __init__(self, node: RegexNode) -> None:
         self._states: list[tuple[str, Any, list[int]]] = [("accept", None, [])]
@@ -49,31 +57,31 @@ class Automaton:
             return self._add("split", None, [self._compile(each, after) for each in node[1]])
         if node[0] != "repeat":
             return self._add(node[0], node[1], [after])
-        _, body, least, most = node
+        _, body, min_count, max_count = node
         first = after
-        if most is None:
+        if max_count is None:
             loop = self._add("split", None, [after])
-            again = self._compile(body, loop)
-            self._states[loop][2].append(again)
-            first, least = (again, least - 1) if least else (loop, 0)
+            body_start = self._compile(body, loop)
+            self._states[loop][2].append(body_start)
+            first, min_count = (body_start, min_count - 1) if min_count else (loop, 0)
         else:
-            for _ in range(most - least):
+            for _ in range(max_count - min_count):
                 first = self._add("split", None, [self._compile(body, first), after])
-        for _ in range(least):
+        for _ in range(min_count):
             first = self._compile(body, first)
         return first
 
     def search(self, text: str) -> bool:
         """Return whether the pattern matches anywhere in the text."""
-        steps: dict[tuple[frozenset[int], str, str], frozenset[int] | None] = {}
+        step_cache: dict[tuple[frozenset[int], str, str], frozenset[int] | None] = {}
         current, before = frozenset[int](), ""
         for char in (*text, ""):
             key = (current, before, char)
-            if key not in steps:
-                if len(steps) > _MAX_CACHED_STEPS:
-                    steps.clear()
-                steps[key] = self._step(*key)
-            following = steps[key]
+            if key not in step_cache:
+                if len(step_cache) > _MAX_CACHED_STEPS:
+                    step_cache.clear()
+                step_cache[key] = self._step(*key)
+            following = step_cache[key]
             if following is None:
                 return True
             current, before = following, _boundary_char_class(char)
@@ -81,17 +89,18 @@ class Automaton:
 
     def _step(self, current: frozenset[int], before: str, char: str) -> frozenset[int] | None:
         """Return the states after ``char`` ("" at the end), or None if a match ends before it."""
-        holding = _assertions_between(before, _boundary_char_class(char))
-        waiting, seen, following = [self._start, *current], set(), set()
-        while waiting:
-            state = waiting.pop()
+        assertions = _assertions_between(before, _boundary_char_class(char))
+        # The start state is always included, because a match may begin at any position.
+        pending, visited, following = [self._start, *current], set(), set()
+        while pending:
+            state = pending.pop()
             if state == _ACCEPT_STATE:
                 return None
-            if state not in seen:
-                seen.add(state)
+            if state not in visited:
+                visited.add(state)
                 kind, argument, successors = self._states[state]
-                if kind == "split" or (kind == "assert" and holding[argument]):
-                    waiting += successors
+                if kind == "split" or (kind == "assert" and assertions[argument]):
+                    pending += successors
                 elif kind == "char" and char and argument(char):
                     following.add(successors[0])
         return frozenset(following)
@@ -157,8 +166,12 @@ def values_with_unsupported_pattern(
             )
     elif isinstance(value, dict):
         for name, item in value.items():
-            inside = (schema.get("properties") or {}).get(name, schema.get("additionalProperties"))
-            yield from values_with_unsupported_pattern(item, inside, join_field_path(path, name))
+            child_schema = (schema.get("properties") or {}).get(
+                name, schema.get("additionalProperties")
+            )
+            yield from values_with_unsupported_pattern(
+                item, child_schema, join_field_path(path, name)
+            )
     for key in ("allOf", "anyOf", "oneOf"):
         for each in schema.get(key) or ():
             yield from values_with_unsupported_pattern(value, each, path)

@@ -54,9 +54,9 @@ def undeclared_field_paths(value: Any, node: SchemaNode, path: str = "") -> Iter
     if not isinstance(value, dict):
         return
     for name, item in value.items():
-        inside = property_schema(node, name)
-        if inside is not None and (path or name not in IMPLICIT_ROOT_FIELDS):
-            yield from undeclared_field_paths(item, inside, join_field_path(path, name))
+        child_schema = property_schema(node, name)
+        if child_schema is not None and (path or name not in IMPLICIT_ROOT_FIELDS):
+            yield from undeclared_field_paths(item, child_schema, join_field_path(path, name))
         elif (
             node.get("properties")
             and not node.get(X_PRESERVE_UNKNOWN_FIELDS)
@@ -88,11 +88,11 @@ def _prune_recursively(value: Any, node: SchemaNode, path: str, unknown: list[st
         return value
     out = {}
     for name, item in value.items():
-        inside = property_schema(node, name)
+        child_schema = property_schema(node, name)
         if node.get(X_EMBEDDED_RESOURCE) and name in IMPLICIT_ROOT_FIELDS:
             out[name] = item
-        elif inside is not None:
-            out[name] = _prune_recursively(item, inside, join_field_path(path, name), unknown)
+        elif child_schema is not None:
+            out[name] = _prune_recursively(item, child_schema, join_field_path(path, name), unknown)
         elif node.get(X_PRESERVE_UNKNOWN_FIELDS):
             out[name] = item
         else:
@@ -115,16 +115,16 @@ def _default_recursively(
         return value
     out = {}
     for name, item in value.items():
-        inside = property_schema(node, name)
-        if inside is None or (is_root and name in IMPLICIT_ROOT_FIELDS):
+        child_schema = property_schema(node, name)
+        if child_schema is None or (is_root and name in IMPLICIT_ROOT_FIELDS):
             out[name] = item
             continue
-        item = _default_if_null(item, inside)
-        if item is not None or keeps_nulls or inside.get("nullable"):
-            out[name] = _default_recursively(item, inside, keeps_nulls)
-    for name, inside in (node.get("properties") or {}).items():
-        if name not in out and inside.get("default") is not None:
-            out[name] = _default_recursively(inside["default"], inside)
+        item = _default_if_null(item, child_schema)
+        if item is not None or keeps_nulls or child_schema.get("nullable"):
+            out[name] = _default_recursively(item, child_schema, keeps_nulls)
+    for name, child_schema in (node.get("properties") or {}).items():
+        if name not in out and child_schema.get("default") is not None:
+            out[name] = _default_recursively(child_schema["default"], child_schema)
     return out
 
 

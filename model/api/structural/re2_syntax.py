@@ -12,7 +12,13 @@ from typing import Any
 from unicodedata import category
 
 RegexNode = tuple[Any, ...]
-"""("char", test), ("assert", name), ("all", nodes), ("any", nodes), ("repeat", node, min, max)."""
+"""A node of a parsed pattern, as a tuple that starts with its kind.
+
+- ``("char", predicate)``: one character.
+- ``("assert", name)``: a zero-width assertion, such as "text start".
+- ``("all", nodes)``, ``("any", nodes)``: a concatenation and an alternation.
+- ``("repeat", node, min, max)``: a repetition; ``max`` is None if it is unbounded.
+"""
 
 CharPredicate = Callable[[str], bool]
 
@@ -73,8 +79,9 @@ def parse_pattern(pattern: str) -> RegexNode:
     return node
 
 
-def _char_range_predicate(ends: str) -> CharPredicate:
-    ranges = tuple(zip(ends[::2], ends[1::2], strict=True))
+def _char_range_predicate(bounds: str) -> CharPredicate:
+    """Return a test for character ranges, given as pairs of bounds: ``09AZ`` is [0-9A-Z]."""
+    ranges = tuple(zip(bounds[::2], bounds[1::2], strict=True))
     return lambda char: any(low <= char <= high for low, high in ranges)
 
 
@@ -87,23 +94,29 @@ def _unicode_class_predicate(name: str) -> CharPredicate:
 
 
 def _nested_repeat_count(node: RegexNode) -> int:
+    """Return the largest product of nested repeat counts in the node."""
     if node[0] == "repeat":
         return int(max(node[2], node[3] or 1) * _nested_repeat_count(node[1]))
     return max(map(_nested_repeat_count, node[1]), default=1) if node[0] in ("all", "any") else 1
 
 
 class _Parser:
-    """A recursive-descent parser. ``at`` is its position, and ``flags`` are those in effect."""
+    """A recursive-descent parser.
+
+    ``at`` is the index of the next character of ``text``, and ``flags`` are those in effect.
+    """
 
     def __init__(self, text: str) -> None:
         self.text, self.at, self.flags = text, 0, frozenset[str]()
 
     def _take(self, expected: re.Pattern[str]) -> re.Match[str] | None:
-        if found := expected.match(self.text, self.at):
-            self.at = found.end()
-        return found
+        """Advance past the regular expression if it matches here, and return the match."""
+        if match := expected.match(self.text, self.at):
+            self.at = match.end()
+        return match
 
-    def _skip(self, expected: str) -> bool:
+    def _consume_text(self, expected: str) -> bool:
+        """Advance past the text if it comes next, and return whether it did."""
         is_next = self.text.startswith(expected, self.at)
         self.at += len(expected) * is_next
         return is_next
@@ -112,7 +125,7 @@ class _Parser:
         if depth > MAX_DEPTH:
             raise PatternNotUnderstood(f"groups are nested more than {MAX_DEPTH} levels deep")
         branches = [self._sequence(depth)]
-        while self._skip("|"):
+        while self._consume_text("|"):
             branches.append(self._sequence(depth))
         return ("any", tuple(branches))
 
@@ -123,19 +136,25 @@ class _Parser:
                 items += self._atoms(depth)
             elif not items:
                 raise InvalidPattern(f"missing argument to repetition operator: {repeat[0]}")
-            elif again := self._take(_REPEAT_RE):
-                raise InvalidPattern(f"invalid nested repetition operator: {repeat[0]}{again[0]}")
+            elif second_repeat := self._take(_REPEAT_RE):
+                raise InvalidPattern(
+                    f"invalid nested repetition operator: {repeat[0]}{second_repeat[0]}"
+                )
             else:
                 items[-1] = self._repeated(items[-1], repeat)
         return ("all", tuple(items))
 
     def _repeated(self, node: RegexNode, repeat: re.Match[str]) -> RegexNode:
+        # The groups of {min,max} are min, the comma and max. Without min, the operator is *, + or
+        # ?.
         if repeat[1] is None:
             return ("repeat", node, int(repeat[0][0] == "+"), 1 if repeat[0][0] == "?" else None)
-        least = int(repeat[1][:9])
-        most = int(repeat[3][:9]) if repeat[3] else None if repeat[2] else least
-        node = ("repeat", node, least, most)
-        if (most is not None and most < least) or _nested_repeat_count(node) > MAX_REPEAT:
+        min_count = int(repeat[1][:9])
+        max_count = int(repeat[3][:9]) if repeat[3] else None if repeat[2] else min_count
+        node = ("repeat", node, min_count, max_count)
+        if (max_count is not None and max_count < min_count) or _nested_repeat_count(
+            node
+        ) > MAX_REPEAT:
             raise InvalidPattern(f"invalid repeat count: {repeat[0]}")
         return node
 
@@ -144,34 +163,35 @@ class _Parser:
         char = self.text[self.at]
         if char == "(":
             return self._group(depth)
-        if self._skip("["):
+        if self._consume_text("["):
             return [("char", self._bracket_class())]
-        if self._skip("."):
+        if self._consume_text("."):
             return [("char", (lambda _: True) if "s" in self.flags else "\n".__ne__)]
-        if self._skip("^") or self._skip("$"):
+        if self._consume_text("^") or self._consume_text("$"):
             unit = "line" if "m" in self.flags else "text"
             return [("assert", f"{unit} {'start' if char == '^' else 'end'}")]
         if char == "\\" and (name := _ASSERTION_ESCAPES.get(self.text[self.at + 1 : self.at + 2])):
             self.at += 2
             return [("assert", name)]
-        if self._skip("\\Q"):
+        if self._consume_text("\\Q"):
             quoted, end, _ = self.text[self.at :].partition("\\E")
             self.at += len(quoted) + len(end)
             return [("char", self._with_case(each.__eq__)) for each in quoted]
         return [("char", self._class_escape() or self._with_case(self._character().__eq__))]
 
     def _group(self, depth: int) -> list[RegexNode]:
-        opening, outer = self._take(_GROUP_START_RE), self.flags
+        opening, outer_flags = self._take(_GROUP_START_RE), self.flags
         if opening is None:
             start = self.text[self.at : self.at + 3]
             raise InvalidPattern(f"invalid or unsupported Perl syntax: {start}")
-        self.flags = outer.union(opening[1] or "").difference(opening[2] or "")
+        # The groups of (?on-off:...) are the flags to set, those to clear, and ":" or ")".
+        self.flags = outer_flags.union(opening[1] or "").difference(opening[2] or "")
         if opening[3] == ")":
             return []
         node = self.alternatives(depth + 1)
-        if not self._skip(")"):
+        if not self._consume_text(")"):
             raise InvalidPattern("missing closing )")
-        self.flags = outer
+        self.flags = outer_flags
         return [node]
 
     def _with_case(self, test: CharPredicate, is_negated: bool = False) -> CharPredicate:
@@ -186,23 +206,25 @@ class _Parser:
         return test_any_case
 
     def _class_escape(self) -> CharPredicate | None:
-        if not (found := self._take(_CLASS_ESCAPE_RE)):
+        if not (match := self._take(_CLASS_ESCAPE_RE)):
             return None
-        if found[1]:
+        # Group 1 is a Perl class such as d or W. Groups 2 to 5 are the p or P, the ^ and the long
+        # or one-letter name of a Unicode class.
+        if match[1]:
             return self._with_case(
-                _char_range_predicate(_PERL_CLASSES[found[1].lower()]), found[1].isupper()
+                _char_range_predicate(_PERL_CLASSES[match[1].lower()]), match[1].isupper()
             )
-        is_negated = (found[2] == "P") != bool(found[3])
-        return self._with_case(_unicode_class_predicate(found[4] or found[5]), is_negated)
+        is_negated = (match[2] == "P") != bool(match[3])
+        return self._with_case(_unicode_class_predicate(match[4] or match[5]), is_negated)
 
     def _character(self) -> str:
         """Parse one literal or escaped character."""
-        if found := self._take(_NUMERIC_ESCAPE_RE):
-            code = int(found[1], 8) if found[1] else int(found[2] or found[3], 16)
+        if match := self._take(_NUMERIC_ESCAPE_RE):
+            code = int(match[1], 8) if match[1] else int(match[2] or match[3], 16)
             if code > 0x10FFFF:
-                raise InvalidPattern(f"invalid escape sequence: {found[0]}")
+                raise InvalidPattern(f"invalid escape sequence: {match[0]}")
             return chr(code)
-        is_escaped = self._skip("\\")
+        is_escaped = self._consume_text("\\")
         char = self.text[self.at : self.at + 1]
         self.at += 1
         if not char:
@@ -214,9 +236,9 @@ class _Parser:
         return _CONTROL_ESCAPES[char]
 
     def _bracket_class(self) -> CharPredicate:
-        is_negated = self._skip("^")
+        is_negated = self._consume_text("^")
         tests = [self._class_item()]
-        while not self._skip("]"):
+        while not self._consume_text("]"):
             tests.append(self._class_item())
         return lambda char: any(test(char) for test in tests) != is_negated
 
@@ -228,7 +250,7 @@ class _Parser:
         if test := self._class_escape():
             return test
         low = high = self._character()
-        if not self.text.startswith("-]", self.at) and self._skip("-"):
+        if not self.text.startswith("-]", self.at) and self._consume_text("-"):
             high = self._character()
         if high < low:
             raise InvalidPattern(f"invalid character class range: {low}-{high}")

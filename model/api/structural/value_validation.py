@@ -49,13 +49,13 @@ def validate_against_schema(
         return
     if value is None and node.get("nullable"):
         return
-    wanted = node.get("type")
+    expected_type = node.get("type")
     if node.get(X_INT_OR_STRING):
         if isinstance(value, bool) or not isinstance(value, int | str):
             yield _wrong_type_cause(path, "integer,string", value)
             return
-    elif wanted and not _is_of_type(value, wanted):
-        yield _wrong_type_cause(path, wanted, value)
+    elif expected_type and not _is_of_type(value, expected_type):
+        yield _wrong_type_cause(path, expected_type, value)
         return
     yield from _check_value_constraints(value, node, path)
     if isinstance(value, dict):
@@ -64,9 +64,11 @@ def validate_against_schema(
         yield from _check_items(value, node, path, old)
 
 
-def _wrong_type_cause(path: str, wanted: str, value: Any) -> Cause:
+def _wrong_type_cause(path: str, expected_type: str, value: Any) -> Cause:
     return Cause(
-        path, TYPE_INVALID, f"{path} in body must be of type {wanted}: {describe_json_value(value)}"
+        path,
+        TYPE_INVALID,
+        f"{path} in body must be of type {expected_type}: {describe_json_value(value)}",
     )
 
 
@@ -80,12 +82,12 @@ _PYTHON_TYPES: Mapping[str, type | tuple[type, ...]] = {
 }
 
 
-def _is_of_type(value: Any, wanted: str) -> bool:
+def _is_of_type(value: Any, expected_type: str) -> bool:
     if isinstance(value, bool):
-        return wanted == "boolean"
-    if wanted == "integer" and isinstance(value, float):
+        return expected_type == "boolean"
+    if expected_type == "integer" and isinstance(value, float):
         return value.is_integer()
-    return isinstance(value, _PYTHON_TYPES.get(wanted, ()))
+    return isinstance(value, _PYTHON_TYPES.get(expected_type, ()))
 
 
 # -- single values ------------------------------------------------------------------------------
@@ -96,8 +98,8 @@ def _check_value_constraints(value: Any, node: SchemaNode, path: str) -> Causes:
     values = node.get("enum")
     if values and not any(same_json(value, each) for each in values):
         supported = ", ".join(map(describe_json_value, values))
-        what = f"Unsupported value: {describe_json_value(value)}: supported values: {supported}"
-        yield Cause(path, NOT_SUPPORTED, what)
+        message = f"Unsupported value: {describe_json_value(value)}: supported values: {supported}"
+        yield Cause(path, NOT_SUPPORTED, message)
     if isinstance(value, str):
         yield from _check_string(value, node, path)
     elif isinstance(value, int | float) and not isinstance(value, bool):
@@ -106,11 +108,11 @@ def _check_value_constraints(value: Any, node: SchemaNode, path: str) -> Causes:
 
 
 def _check_string(value: str, node: SchemaNode, path: str) -> Causes:
-    most, least = node.get("maxLength"), node.get("minLength")
-    if most is not None and len(value) > most:
-        yield Cause(path, TOO_LONG, f"Too long: may not be more than {most} characters")
-    elif least is not None and len(value) < least:
-        yield Cause(path, INVALID, f"{path} in body should be at least {least} chars long")
+    maximum, minimum = node.get("maxLength"), node.get("minLength")
+    if maximum is not None and len(value) > maximum:
+        yield Cause(path, TOO_LONG, f"Too long: may not be more than {maximum} characters")
+    elif minimum is not None and len(value) < minimum:
+        yield Cause(path, INVALID, f"{path} in body should be at least {minimum} chars long")
     elif (pattern := node.get("pattern")) and not may_match(pattern, value):
         yield Cause(path, INVALID, f"{path} in body should match '{pattern}'")
     format = node.get("format")
@@ -141,7 +143,10 @@ def _check_number(value: int | float, node: SchemaNode, path: str) -> Causes:
 
 
 def _is_multiple_of(value: int | float, factor: int | float) -> bool:
-    """Kubernetes truncates the quotient, so it tolerates only a rounding error that raises it."""
+    """Return whether the value is a multiple of the factor, allowing for float rounding.
+
+    Kubernetes truncates the quotient, so it tolerates only a rounding error that raises it.
+    """
     if isinstance(value, int) and isinstance(factor, int):
         return value % factor == 0
     quotient = value / factor if factor >= 1 else value * (1 / factor)
@@ -162,8 +167,8 @@ def _check_schema_combinators(value: Any, node: SchemaNode, path: str) -> Causes
         count = sum(map(holds, node["oneOf"]))
         if count != 1:
             found = "Found none valid" if not count else f"Found {count} valid alternatives"
-            what = f"{path} in body must validate one and only one schema (oneOf). {found}"
-            yield Cause(path, INVALID, what)
+            message = f"{path} in body must validate one and only one schema (oneOf). {found}"
+            yield Cause(path, INVALID, message)
     if node.get("not") and holds(node["not"]):
         yield Cause(path, INVALID, f"{path} in body must not validate the schema (not)")
 
@@ -172,22 +177,22 @@ def _check_schema_combinators(value: Any, node: SchemaNode, path: str) -> Causes
 
 
 def _check_properties(value: dict[str, Any], node: SchemaNode, path: str, old: Any) -> Causes:
-    before = old if isinstance(old, dict) else {}
-    most, least = node.get("maxProperties"), node.get("minProperties")
-    if most is not None and len(value) > most:
-        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {most} items")
-    if least is not None and len(value) < least:
-        yield Cause(path, INVALID, f"{path} in body should have at least {least} properties")
+    old_fields = old if isinstance(old, dict) else {}
+    maximum, minimum = node.get("maxProperties"), node.get("minProperties")
+    if maximum is not None and len(value) > maximum:
+        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {maximum} items")
+    if minimum is not None and len(value) < minimum:
+        yield Cause(path, INVALID, f"{path} in body should have at least {minimum} properties")
     for name in node.get("required") or ():
         if name not in value:
             yield Cause(join_field_path(path, name), REQUIRED, "Required value")
     if node.get(X_EMBEDDED_RESOURCE):
         yield from _check_embedded_resource(value, path)
     for name, item in value.items():
-        inside = property_schema(node, name)
-        if inside is not None and (path or name not in IMPLICIT_ROOT_FIELDS):
+        child_schema = property_schema(node, name)
+        if child_schema is not None and (path or name not in IMPLICIT_ROOT_FIELDS):
             yield from validate_against_schema(
-                item, inside, join_field_path(path, name), before.get(name, ABSENT)
+                item, child_schema, join_field_path(path, name), old_fields.get(name, ABSENT)
             )
 
 
@@ -199,24 +204,26 @@ def _check_embedded_resource(value: dict[str, Any], path: str) -> Causes:
 
 
 def _check_items(value: list[Any], node: SchemaNode, path: str, old: Any) -> Causes:
-    most, least = node.get("maxItems"), node.get("minItems")
-    if most is not None and len(value) > most:
-        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {most} items")
-    if least is not None and len(value) < least:
-        yield Cause(path, INVALID, f"{path} in body should have at least {least} items")
-    inside, kind = items_schema(node), node.get("x-kubernetes-list-type")
-    names = [_list_item_key(item, node) for item in value]
-    before: dict[str, Any] = {}
-    if kind == "map" and isinstance(old, list):
-        before = {_list_item_key(item, node): item for item in old}
-    seen: set[str] = set()
+    maximum, minimum = node.get("maxItems"), node.get("minItems")
+    if maximum is not None and len(value) > maximum:
+        yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {maximum} items")
+    if minimum is not None and len(value) < minimum:
+        yield Cause(path, INVALID, f"{path} in body should have at least {minimum} items")
+    child_schema, list_type = items_schema(node), node.get("x-kubernetes-list-type")
+    item_keys = [_list_item_key(item, node) for item in value]
+    old_by_key: dict[str, Any] = {}
+    if list_type == "map" and isinstance(old, list):
+        old_by_key = {_list_item_key(item, node): item for item in old}
+    earlier_keys: set[str] = set()
     for number, item in enumerate(value):
-        at, name = f"{path}[{number}]", names[number]
-        yield from validate_against_schema(item, inside, at, before.get(name, ABSENT))
-        if kind in ("map", "set"):
-            if name in seen:
-                yield Cause(at, DUPLICATE, f"Duplicate value: {name}")
-            seen.add(name)
+        item_path, item_key = f"{path}[{number}]", item_keys[number]
+        yield from validate_against_schema(
+            item, child_schema, item_path, old_by_key.get(item_key, ABSENT)
+        )
+        if list_type in ("map", "set"):
+            if item_key in earlier_keys:
+                yield Cause(item_path, DUPLICATE, f"Duplicate value: {item_key}")
+            earlier_keys.add(item_key)
 
 
 def _list_item_key(item: Any, node: SchemaNode) -> str:

@@ -54,7 +54,11 @@ class AdmissionAttributes:
         return str(self.subject.metadata.name or self.subject.metadata.generate_name)
 
     def refused(self, why: str, policy: DenialReason = DenialReason.OTHER, *names: str) -> Response:
-        """Return the 403 Forbidden response with which a plugin rejects the request."""
+        """Return the 403 Forbidden response with which a plugin rejects the request.
+
+        ``why`` is the message. ``policy`` classifies the denial, and ``names`` lists what it
+        concerns, such as the exceeded quota entries.
+        """
         key = f"{self.subject.metadata.namespace}/{self.name}".removeprefix("/")
         return forbidden(self.subject.kind, key, why, policy, *names)
 

@@ -67,7 +67,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
 PluginTable = Mapping[tuple[str, str], Mapping[str, Callable[[AdmissionAttributes], Any]]]
-"""Plugins by kind and :attr:`AdmissionAttributes.occasion`, then by name, in call order."""
+"""Admission plugins by (kind, subresource or operation), then by name, in call order."""
 
 _MUTATING_PLUGINS: PluginTable = {
     (Pod.kind, CREATE): {
@@ -127,37 +127,41 @@ def run_mutating_admission(about: AdmissionAttributes, terms: HandlerOptions) ->
     return evolve(mutated, status=evolve(mutated.status, rest=rest))
 
 
-def _mutate_with_reinvocation(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
+def _mutate_with_reinvocation(
+    attributes: AdmissionAttributes, options: HandlerOptions
+) -> Subroutine:
     """Run the mutating plugins and webhooks, with a second pass if a webhook changes the object."""
-    mutated = yield from _run_mutating_plugins(about, terms)
+    mutated = yield from _run_mutating_plugins(attributes, options)
     if (
         isinstance(mutated, Response)
-        or config.MUTATING_WEBHOOK_PLUGIN not in terms.admission.plugins
+        or config.MUTATING_WEBHOOK_PLUGIN not in options.admission.plugins
     ):
         return mutated
-    changed = yield from call_mutating_webhooks(evolve(about, obj=mutated), terms)
-    if isinstance(changed, Response):
-        return changed
-    if changed.obj == mutated:
+    first_pass = yield from call_mutating_webhooks(evolve(attributes, obj=mutated), options)
+    if isinstance(first_pass, Response):
+        return first_pass
+    if first_pass.obj == mutated:
         return mutated
-    remutated = yield from _run_mutating_plugins(evolve(about, obj=changed.obj), terms)
+    remutated = yield from _run_mutating_plugins(evolve(attributes, obj=first_pass.obj), options)
     if isinstance(remutated, Response):
         return remutated
-    last = yield from call_mutating_webhooks(about, terms, changed.then(remutated))
-    return last if isinstance(last, Response) else last.obj
+    second_pass = yield from call_mutating_webhooks(attributes, options, first_pass.then(remutated))
+    return second_pass if isinstance(second_pass, Response) else second_pass.obj
 
 
-def _run_mutating_plugins(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
+def _run_mutating_plugins(attributes: AdmissionAttributes, options: HandlerOptions) -> Subroutine:
     """Run the built-in mutating plugins; return the mutated object or a rejection."""
-    for name, plugin in _MUTATING_PLUGINS.get((about.subject.kind, about.occasion), {}).items():
-        if name in terms.admission.plugins:
-            result = plugin(about)
+    for name, plugin in _MUTATING_PLUGINS.get(
+        (attributes.subject.kind, attributes.occasion), {}
+    ).items():
+        if name in options.admission.plugins:
+            result = plugin(attributes)
             if isinstance(result, Generator):
                 result = yield from result
             if isinstance(result, Response):
                 return result
-            about = evolve(about, obj=result)
-    return about.obj
+            attributes = evolve(attributes, obj=result)
+    return attributes.obj
 
 
 def run_validating_admission(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
@@ -192,19 +196,19 @@ def run_validating_admission(about: AdmissionAttributes, terms: HandlerOptions) 
     return rejection
 
 
-def _check_cel_rules_compile(about: AdmissionAttributes) -> Response | None:
+def _check_cel_rules_compile(attributes: AdmissionAttributes) -> Response | None:
     """Return the rejection of a definition whose new CEL rules do not compile, or None."""
     from wavetank.model.api.structural.cel_compilation import validate_cel_rules_compile
 
-    if about.old is not None and about.old.spec.versions == about.obj.spec.versions:
+    if attributes.old is not None and attributes.old.spec.versions == attributes.obj.spec.versions:
         return None
-    causes = tuple(validate_cel_rules_compile(about.obj))
-    return invalid(about.obj.kind, about.name, causes) if causes else None
+    causes = tuple(validate_cel_rules_compile(attributes.obj))
+    return invalid(attributes.obj.kind, attributes.name, causes) if causes else None
 
 
-def _has_bound_policies(terms: HandlerOptions) -> Subroutine:
+def _has_bound_policies(options: HandlerOptions) -> Subroutine:
     """Return whether the server enforces admission policies and one is bound."""
-    return config.VALIDATING_POLICY_PLUGIN in terms.admission.plugins and bool(
+    return config.VALIDATING_POLICY_PLUGIN in options.admission.plugins and bool(
         (yield ListFromCache(config.POLICY_BINDING_KIND))
     )
 
@@ -226,32 +230,40 @@ def admit_update(
     terms: HandlerOptions,
     subresource: str = "",
 ) -> Subroutine:
-    """Run admission around an update from ``found`` to ``wanted``; return the update's decision.
+    """Run admission around an update; return its transaction or a response.
 
-    ``decide`` takes the mutated object and returns the transaction that writes it, or a response.
+    ``found`` is the stored key-value and ``wanted`` the requested object. ``decide`` takes the
+    mutated object and returns the transaction that writes it, or a response.
     """
-    about = AdmissionAttributes(UPDATE, wanted, found.value, subresource, terms.row)
-    mutated = yield from _mutate_with_reinvocation(about, terms)
+    attributes = AdmissionAttributes(UPDATE, wanted, found.value, subresource, terms.row)
+    mutated = yield from _mutate_with_reinvocation(attributes, terms)
     if isinstance(mutated, Response):
         return mutated
     result = decide(mutated)
     decided = result if isinstance(result, PreparedTxn | Response) else (yield from result)
     if isinstance(decided, Response) and not decided.ok:
         return decided
-    return (yield from run_validating_admission(evolve(about, obj=decided.obj), terms)) or decided
+    return (
+        yield from run_validating_admission(evolve(attributes, obj=decided.obj), terms)
+    ) or decided
 
 
 def admit_deletion(
     found: KeyValue, decided: PreparedTxn | Response, terms: HandlerOptions
 ) -> Subroutine:
-    """Run admission webhooks on a deletion; return their rejection, or else ``decided``."""
-    is_stopping = found.value.metadata.deletion_grace_period_seconds
-    if isinstance(decided, Response) and (is_stopping or not decided.ok):
+    """Run admission webhooks on a deletion; return their rejection, or else ``decided``.
+
+    ``found`` is the stored key-value. ``decided`` is the transaction or response that the handler
+    has prepared.
+    """
+    is_terminating = found.value.metadata.deletion_grace_period_seconds
+    if isinstance(decided, Response) and (is_terminating or not decided.ok):
         return decided
-    about = AdmissionAttributes(DELETE, None, found.value, "", terms.row)
+    attributes = AdmissionAttributes(DELETE, None, found.value, "", terms.row)
     return (
-        (yield from _mutate_with_reinvocation(about, terms))
-        or (yield from run_validating_admission(about, terms))
+        # A deletion has no new object, so this gives None unless a webhook rejects it.
+        (yield from _mutate_with_reinvocation(attributes, terms))
+        or (yield from run_validating_admission(attributes, terms))
         or decided
     )
 
@@ -262,11 +274,13 @@ def admit_binding_or_eviction(key: str, subresource: str, terms: HandlerOptions)
     The object under review has only the pod's name, so an ``objectSelector`` sees no labels.
     """
     namespace, name = split_namespace_key(key)
-    about = AdmissionAttributes(CREATE, Pod(ObjectMeta(name, namespace)), subresource=subresource)
+    attributes = AdmissionAttributes(
+        CREATE, Pod(ObjectMeta(name, namespace)), subresource=subresource
+    )
     if config.MUTATING_WEBHOOK_PLUGIN in terms.admission.plugins:
-        changed = yield from call_mutating_webhooks(about, terms)
+        changed = yield from call_mutating_webhooks(attributes, terms)
         if isinstance(changed, Response):
             return changed
     if config.VALIDATING_WEBHOOK_PLUGIN in terms.admission.plugins:
-        return (yield from call_validating_webhooks(about, terms))
+        return (yield from call_validating_webhooks(attributes, terms))
     return None

@@ -16,16 +16,16 @@ from wavetank.model.apiserver.errors import namespace_terminating
 
 def cached_crd_of(row: Kind) -> Subroutine:
     """Return the CRD of a custom kind from the watch cache, or None if it is not cached."""
-    found = yield GetFromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}")
-    return None if found is None else found.obj
+    cached = yield GetFromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}")
+    return None if cached is None else cached.obj
 
 
 def terminating_crd_of(row: Kind | None) -> Subroutine:
     """Return the custom kind's CRD if it is terminating, which blocks creates; otherwise None."""
-    found = row and (yield from cached_crd_of(row))
-    for _, each in enumerate_list_field(found.status.rest, "conditions") if found else ():
-        if (each.get("type"), each.get("status")) == ("Terminating", "True"):
-            return found
+    crd = row and (yield from cached_crd_of(row))
+    for _, condition in enumerate_list_field(crd.status.rest, "conditions") if crd else ():
+        if (condition.get("type"), condition.get("status")) == ("Terminating", "True"):
+            return crd
     return None
 
 
@@ -33,8 +33,8 @@ def check_namespace_lifecycle(kind: str, namespace: str, name: str) -> Subroutin
     """Return the rejection of a create in a terminating namespace, otherwise None."""
     if not namespace:
         return None
-    found = yield GetFromCache(Namespace.kind, namespace)
-    if found is None or not is_namespace_terminating(found.obj):
+    cached = yield GetFromCache(Namespace.kind, namespace)
+    if cached is None or not is_namespace_terminating(cached.obj):
         return None
     return namespace_terminating(kind, name, namespace)
 

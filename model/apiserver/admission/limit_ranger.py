@@ -100,6 +100,7 @@ def _default_container_resources(
     prefix: str,
     notes: list[str],
 ) -> Container:
+    """Return the container with missing amounts defaulted, describing them in ``notes``."""
     resources = container.resources
     for field, amounts in (("requests", requests), ("limits", limits)):
         present = getattr(resources, field)
@@ -118,7 +119,9 @@ def check_limit_ranges(about: AdmissionAttributes) -> Subroutine:
     """Return a rejection if the object violates a LimitRange of its namespace, otherwise None."""
     items: tuple[UntypedFields, ...] = yield from _limit_range_items(about)
     causes = [
-        *dict.fromkeys(why for item in items for why in _limit_item_violations(item, about.obj))
+        *dict.fromkeys(
+            violation for item in items for violation in _limit_item_violations(item, about.obj)
+        )
     ]
     if not causes:
         return None
@@ -153,13 +156,14 @@ def effective_limits(spec: PodSpec) -> ResourceList:
             for each in containers
         )
 
-    whole = spec.resources
+    pod_level = spec.resources
+    # Put the limits in place of the requests, to reuse their aggregation.
     limits = effective_requests(
         evolve(
             spec,
             containers=swapped(spec.containers),
             init_containers=swapped(spec.init_containers),
-            resources=None if whole is None else evolve(whole, requests=whole.limits),
+            resources=None if pod_level is None else evolve(pod_level, requests=pod_level.limits),
             overhead=FrozenMap(),
         )
     )
@@ -170,26 +174,26 @@ def _resource_bound_violations(
     item: UntypedFields, type: str, requests: ResourceList, limits: ResourceList
 ) -> Iterator[str]:
     for name, minimum in sorted(parse_resource_list(nested_object(item, "min")).items()):
-        start = f"minimum {name} usage per {type} is {format_resource_quantity(name, minimum)}"
+        rule_text = f"minimum {name} usage per {type} is {format_resource_quantity(name, minimum)}"
         if name not in requests:
-            yield f"{start}.  No request is specified"
+            yield f"{rule_text}.  No request is specified"
         elif requests[name] < minimum:
-            yield f"{start}, but request is {format_resource_quantity(name, requests[name])}"
+            yield f"{rule_text}, but request is {format_resource_quantity(name, requests[name])}"
         elif limits.get(name, minimum) < minimum:
-            yield f"{start}, but limit is {format_resource_quantity(name, limits[name])}"
+            yield f"{rule_text}, but limit is {format_resource_quantity(name, limits[name])}"
     for name, maximum in sorted(parse_resource_list(nested_object(item, "max")).items()):
-        start = f"maximum {name} usage per {type} is {format_resource_quantity(name, maximum)}"
+        rule_text = f"maximum {name} usage per {type} is {format_resource_quantity(name, maximum)}"
         if name not in limits:
-            yield f"{start}.  No limit is specified"
+            yield f"{rule_text}.  No limit is specified"
         elif limits[name] > maximum:
-            yield f"{start}, but limit is {format_resource_quantity(name, limits[name])}"
+            yield f"{rule_text}, but limit is {format_resource_quantity(name, limits[name])}"
         elif requests.get(name, maximum) > maximum:
-            yield f"{start}, but request is {format_resource_quantity(name, requests[name])}"
+            yield f"{rule_text}, but request is {format_resource_quantity(name, requests[name])}"
     for name, text in sorted(nested_object(item, "maxLimitRequestRatio").items()):
-        start = f"{name} max limit to request ratio per {type} is {text}"
+        rule_text = f"{name} max limit to request ratio per {type} is {text}"
         if not requests.get(name):
-            yield f"{start}, but no request is specified or request is 0"
+            yield f"{rule_text}, but no request is specified or request is 0"
         elif not limits.get(name):
-            yield f"{start}, but no limit is specified or limit is 0"
+            yield f"{rule_text}, but no limit is specified or limit is 0"
         elif limits[name] * 1000 > parse_quantity(str(text), 1000) * requests[name]:
-            yield f"{start}, but provided ratio is {limits[name] / requests[name]:f}"
+            yield f"{rule_text}, but provided ratio is {limits[name] / requests[name]:f}"

@@ -72,8 +72,8 @@ class LevelVersion:
 
     def explain(self, pod: Pod | PodTemplate, release: Release = CURRENT_RELEASE) -> str:
         """Return the standard and the pod's violations of it as one text; "" if it complies."""
-        found = self.violations(pod, release)
-        return f'PodSecurity "{self}": {", ".join(map(str, found))}' if found else ""
+        violations = self.violations(pod, release)
+        return f'PodSecurity "{self}": {", ".join(map(str, violations))}' if violations else ""
 
 
 def _minor_version(version: str) -> int:
@@ -102,13 +102,13 @@ def validate_pod_security_labels(labels: Mapping[str, str]) -> Iterator[Cause]:
     """Yield the errors in a namespace's Pod Security labels."""
     for key in (LABEL_PREFIX + mode for mode in MODES):
         if labels.get(key, PRIVILEGED) not in LEVELS:
-            why = f'Invalid value: "{labels[key]}": must be one of {", ".join(LEVELS)}'
-            yield Cause(f"metadata.labels[{key}]", INVALID, why)
+            message = f'Invalid value: "{labels[key]}": must be one of {", ".join(LEVELS)}'
+            yield Cause(f"metadata.labels[{key}]", INVALID, message)
         if not _POLICY_VERSION_RE.fullmatch(
             version := labels.get(f"{key}-version", LATEST_POLICY_VERSION)
         ):
-            why = f'Invalid value: "{version}": must be "latest" or "v1.x"'
-            yield Cause(f"metadata.labels[{key}-version]", INVALID, why)
+            message = f'Invalid value: "{version}": must be "latest" or "v1.x"'
+            yield Cause(f"metadata.labels[{key}-version]", INVALID, message)
 
 
 def is_pod_security_enabled(terms: HandlerOptions) -> bool:
@@ -126,19 +126,28 @@ def enforce_pod_security(about: AdmissionAttributes, terms: HandlerOptions) -> S
     if not isinstance(about.obj, Pod) or not _needs_evaluation(about):
         return None
     standard = yield from _namespace_level(about.obj.metadata.namespace, ENFORCE)
-    why = standard.explain(about.obj, terms.release)
-    return about.refused(f"violates {why}", DenialReason.POD_SECURITY) if why else None
-
-
-def _check_namespace_labels(about: AdmissionAttributes) -> Response | None:
-    causes = tuple(validate_pod_security_labels(about.obj.metadata.labels))
-    known = (
-        () if about.old is None else tuple(validate_pod_security_labels(about.old.metadata.labels))
+    explanation = standard.explain(about.obj, terms.release)
+    return (
+        about.refused(f"violates {explanation}", DenialReason.POD_SECURITY) if explanation else None
     )
-    return invalid(Namespace.kind, about.name, causes) if causes and causes != known else None
 
 
-def _needs_evaluation(about: AdmissionAttributes) -> bool:
+def _check_namespace_labels(attributes: AdmissionAttributes) -> Response | None:
+    """Reject invalid Pod Security labels, unless an update leaves their errors unchanged."""
+    causes = tuple(validate_pod_security_labels(attributes.obj.metadata.labels))
+    old_causes = (
+        ()
+        if attributes.old is None
+        else tuple(validate_pod_security_labels(attributes.old.metadata.labels))
+    )
+    return (
+        invalid(Namespace.kind, attributes.name, causes)
+        if causes and causes != old_causes
+        else None
+    )
+
+
+def _needs_evaluation(attributes: AdmissionAttributes) -> bool:
     """Return whether the request creates a pod, adds a container or changes an image."""
 
     def images(pod: Pod) -> list[object]:
@@ -148,7 +157,7 @@ def _needs_evaluation(about: AdmissionAttributes) -> bool:
         )
         return [*(c.image for c in (*pod.spec.init_containers, *pod.spec.containers)), *added]
 
-    return about.old is None or images(about.obj) != images(about.old)
+    return attributes.old is None or images(attributes.obj) != images(attributes.old)
 
 
 def _namespace_level(namespace: str, mode: str) -> Subroutine:
@@ -169,33 +178,36 @@ def pod_security_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> 
     if pod is None:
         return ()
     standard = yield from _namespace_level(about.obj.metadata.namespace, WARN)
-    why = standard.explain(pod, terms.release)
-    return (f"would violate {why}",) if why else ()
+    explanation = standard.explain(pod, terms.release)
+    return (f"would violate {explanation}",) if explanation else ()
 
 
 def _pod_template_of(obj: Any) -> PodTemplate | None:
+    """Return a workload's pod template, or None. A CronJob's is inside its Job template."""
     spec = getattr(obj, "spec", None)
     template = getattr(getattr(getattr(spec, "job_template", None), "spec", spec), "template", None)
     return template if isinstance(template, PodTemplate) else None
 
 
-def _existing_pod_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
+def _existing_pod_warnings(attributes: AdmissionAttributes, options: HandlerOptions) -> Subroutine:
     """Return the warnings about the pods that violate a namespace's new enforced standard."""
-    if about.old is None:
+    if attributes.old is None:
         return ()
     old, new = (
-        level_from_labels(about.old.metadata.labels),
-        level_from_labels(about.obj.metadata.labels),
+        level_from_labels(attributes.old.metadata.labels),
+        level_from_labels(attributes.obj.metadata.labels),
     )
     if new.level == PRIVILEGED or (new.version == old.version and not new.is_stricter_than(old)):
         return ()
     by_reasons = defaultdict(list)
-    for pod in (yield ListFromCache(Pod.kind, about.name)):
-        if found := new.violations(pod, terms.release):
-            by_reasons[", ".join(each.reason for each in found)].append(pod.metadata.name)
+    for pod in (yield ListFromCache(Pod.kind, attributes.name)):
+        if violations := new.violations(pod, options.release):
+            by_reasons[", ".join(each.reason for each in violations)].append(pod.metadata.name)
     lines = []
     for reasons, (first, *others) in by_reasons.items():
-        more = f" (and {len(others)} other pod{'s' * (len(others) > 1)})" if others else ""
-        lines.append(f"{first}{more}: {reasons}")
-    head = f'existing pods in namespace "{about.name}" violate the new PodSecurity enforce level'
-    return (f'{head} "{new}"', *sorted(lines)) if lines else ()
+        suffix = f" (and {len(others)} other pod{'s' * (len(others) > 1)})" if others else ""
+        lines.append(f"{first}{suffix}: {reasons}")
+    heading = (
+        f'existing pods in namespace "{attributes.name}" violate the new PodSecurity enforce level'
+    )
+    return (f'{heading} "{new}"', *sorted(lines)) if lines else ()

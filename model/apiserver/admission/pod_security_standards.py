@@ -28,7 +28,12 @@ class Violation(NamedTuple):
 
 
 class _PodUnderReview(NamedTuple):
-    """The pod under review as JSON, and the policy version."""
+    """The pod under review, as JSON.
+
+    - ``annotations``, ``spec``: those of the pod.
+    - ``containers``: its init, regular and ephemeral containers.
+    - ``version``: the policy version, as a minor number: 25 for v1.25.
+    """
 
     annotations: Mapping[str, str]
     spec: UntypedFields
@@ -57,8 +62,11 @@ class _PodUnderReview(NamedTuple):
             if is_bad(nested_object(c, "securityContext"))
         ]
 
-    def setters(self, is_bad: Callable[[UntypedFields], object]) -> list[str]:
-        """Describe who has such a security context: the pod, some containers, both or neither."""
+    def offenders(self, is_bad: Callable[[UntypedFields], object]) -> list[str]:
+        """Return message parts for the pod and containers whose security context ``is_bad``.
+
+        For example: ``["pod", 'container "web"']``.
+        """
         names = self.where(is_bad)
         return ["pod"] * bool(is_bad(self.context)) + [_describe_containers(names)] * bool(names)
 
@@ -68,8 +76,8 @@ class _PodUnderReview(NamedTuple):
         return {string_field(nested_object(each, *path[:-1]), path[-1]) for each in contexts} - {""}
 
 
-def _join_quoted(words: Iterable[str]) -> str:
-    return ", ".join(map(to_canonical_json, words))
+def _join_quoted(values: Iterable[str]) -> str:
+    return ", ".join(map(to_canonical_json, values))
 
 
 def _pluralize(noun: str, items: Sequence[str]) -> str:
@@ -96,7 +104,7 @@ def _is_unconfined(context: UntypedFields, field: str) -> bool:
 
 
 def _check_app_armor_profile(pod: _PodUnderReview) -> Violation | None:
-    setters = pod.setters(lambda context: _is_unconfined(context, "appArmorProfile"))
+    offenders = pod.offenders(lambda context: _is_unconfined(context, "appArmorProfile"))
     annotations = sorted(
         f"{key}={to_canonical_json(value)}"
         for key, value in pod.annotations.items()
@@ -110,11 +118,11 @@ def _check_app_armor_profile(pod: _PodUnderReview) -> Violation | None:
     ]
     if not values:
         return None
-    setters += [_pluralize("annotation", annotations)] * bool(annotations)
+    offenders += [_pluralize("annotation", annotations)] * bool(annotations)
     listed = ", ".join(f'"{each}"' for each in values)
     return Violation(
         _pluralize("forbidden AppArmor profile", values),
-        f"{' and '.join(setters)} must not set AppArmor profile type to {listed}",
+        f"{' and '.join(offenders)} must not set AppArmor profile type to {listed}",
     )
 
 
@@ -132,13 +140,16 @@ def _describe_added_capabilities(pod: _PodUnderReview, allowed: frozenset[str]) 
     def added(context: UntypedFields) -> set[str]:
         return set(nested_object(context, "capabilities").get("add") or ()) - allowed
 
-    found = {
+    forbidden = {
         name for each in pod.containers for name in added(nested_object(each, "securityContext"))
     }
-    if not found:
+    if not forbidden:
         return ""
-    who, what = _describe_containers(pod.where(added)), _join_quoted(sorted(found))
-    return f"{who} must not include {what} in securityContext.capabilities.add"
+    containers, capabilities = (
+        _describe_containers(pod.where(added)),
+        _join_quoted(sorted(forbidden)),
+    )
+    return f"{containers} must not include {capabilities} in securityContext.capabilities.add"
 
 
 def _check_capabilities_baseline(pod: _PodUnderReview) -> Violation | None:
@@ -227,38 +238,40 @@ def _check_se_linux_options(pod: _PodUnderReview) -> Violation | None:
             or options.get("role")
         )
 
-    setters = pod.setters(is_bad)
-    if not setters:
+    offenders = pod.offenders(is_bad)
+    if not offenders:
         return None
     types = sorted(pod.values("seLinuxOptions", "type") - allowed)
     parts = [f"{_pluralize('type', types)} {_join_quoted(types)}"] * bool(types)
     parts += [f"{k} may not be set" for k in ("user", "role") if pod.values("seLinuxOptions", k)]
-    detail = f"{' and '.join(setters)} set forbidden securityContext.seLinuxOptions"
+    detail = f"{' and '.join(offenders)} set forbidden securityContext.seLinuxOptions"
     return Violation("seLinuxOptions", f"{detail}: {'; '.join(parts)}")
 
 
 def _check_seccomp_annotations(pod: _PodUnderReview) -> Violation | None:
     prefix = "container.seccomp.security.alpha.kubernetes.io/"
     keys = [prefix + string_field(each, "name") for each in pod.containers]
-    found = sorted(
+    forbidden = sorted(
         f"{key}={to_canonical_json(value)}"
         for key in ("seccomp.security.alpha.kubernetes.io/pod", *keys)
         if (value := pod.annotations.get(key)) not in (None, "runtime/default", "docker/default")
         and not str(value).startswith("localhost/")
     )
-    detail = f"forbidden {_pluralize('annotation', found)} {', '.join(found)}"
-    return Violation("seccompProfile", detail) if found else None
+    detail = f"forbidden {_pluralize('annotation', forbidden)} {', '.join(forbidden)}"
+    return Violation("seccompProfile", detail) if forbidden else None
 
 
 def _check_seccomp_baseline(pod: _PodUnderReview) -> Violation | None:
     if pod.version < 19:
         return _check_seccomp_annotations(pod)
-    setters = pod.setters(lambda context: _is_unconfined(context, "seccompProfile"))
+    offenders = pod.offenders(lambda context: _is_unconfined(context, "seccompProfile"))
     types = _join_quoted(
         sorted(pod.values("seccompProfile", "type").difference(_CONFINED_PROFILE_TYPES))
     )
-    detail = f"{' and '.join(setters)} must not set securityContext.seccompProfile.type to {types}"
-    return Violation("seccompProfile", detail) if setters else None
+    detail = (
+        f"{' and '.join(offenders)} must not set securityContext.seccompProfile.type to {types}"
+    )
+    return Violation("seccompProfile", detail) if offenders else None
 
 
 _SAFE_SYSCTLS = {
@@ -280,16 +293,19 @@ _SAFE_SYSCTLS = {
 
 def _check_sysctls(pod: _PodUnderReview) -> Violation | None:
     names = (string_field(each, "name") for _, each in enumerate_list_field(pod.context, "sysctls"))
+    # A sysctl that is not in the table is unsafe in every version.
     unsafe = [name for name in names if _SAFE_SYSCTLS.get(name, pod.version + 1) > pod.version]
     return Violation("forbidden sysctls", ", ".join(unsafe)) if unsafe else None
 
 
 def _check_windows_host_process(pod: _PodUnderReview) -> Violation | None:
-    setters = pod.setters(
+    offenders = pod.offenders(
         lambda context: nested_object(context, "windowsOptions").get("hostProcess")
     )
-    detail = f"{' and '.join(setters)} must not set securityContext.windowsOptions.hostProcess=true"
-    return Violation("hostProcess", detail) if setters else None
+    detail = (
+        f"{' and '.join(offenders)} must not set securityContext.windowsOptions.hostProcess=true"
+    )
+    return Violation("hostProcess", detail) if offenders else None
 
 
 # -- restricted ---------------------------------------------------------------------------------
@@ -345,8 +361,8 @@ def _check_restricted_volumes(pod: _PodUnderReview) -> Violation | None:
 def _check_run_as_non_root(pod: _PodUnderReview) -> Violation | None:
     if pod.has_user_namespace:
         return None
-    if setters := pod.setters(lambda context: context.get("runAsNonRoot") is False):
-        detail = f"{' and '.join(setters)} must not set securityContext.runAsNonRoot=false"
+    if offenders := pod.offenders(lambda context: context.get("runAsNonRoot") is False):
+        detail = f"{' and '.join(offenders)} must not set securityContext.runAsNonRoot=false"
     elif names := pod.where(
         lambda c: not (c.get("runAsNonRoot") or pod.context.get("runAsNonRoot"))
     ):
@@ -357,10 +373,10 @@ def _check_run_as_non_root(pod: _PodUnderReview) -> Violation | None:
 
 
 def _check_run_as_user(pod: _PodUnderReview) -> Violation | None:
-    setters = pod.setters(lambda context: context.get("runAsUser") == 0)
-    if not setters or pod.has_user_namespace:
+    offenders = pod.offenders(lambda context: context.get("runAsUser") == 0)
+    if not offenders or pod.has_user_namespace:
         return None
-    return Violation("runAsUser=0", f"{' and '.join(setters)} must not set runAsUser=0")
+    return Violation("runAsUser=0", f"{' and '.join(offenders)} must not set runAsUser=0")
 
 
 def _check_seccomp_restricted(pod: _PodUnderReview) -> Violation | None:
@@ -426,13 +442,19 @@ def pod_security_violations(
 ) -> tuple[Violation, ...]:
     """Return the pod's violations of the baseline level or, with ``restricted``, of that level."""
     data = freeze(encode(obj.spec))
-    lists = ("initContainers", "containers", "ephemeralContainers")
-    containers = tuple(each for key in lists for _, each in enumerate_list_field(data, key))
+    container_fields = ("initContainers", "containers", "ephemeralContainers")
+    containers = tuple(
+        each for key in container_fields for _, each in enumerate_list_field(data, key)
+    )
     pod = _PodUnderReview(obj.metadata.annotations, data, containers, version)
     if isinstance(obj, Pod):
         pod = pod._replace(containers=tuple(_with_app_armor_field(c, pod) for c in containers))
-    stricter = {
+    # Each restricted check in force, with the baseline check that it replaces.
+    replacements = {
         new: old for new, since, old in _RESTRICTED_CHECKS if restricted and since <= version
     }
-    checks = (*(each for each in _BASELINE_CHECKS if each not in stricter.values()), *stricter)
+    checks = (
+        *(each for each in _BASELINE_CHECKS if each not in replacements.values()),
+        *replacements,
+    )
     return tuple(filter(None, (check(pod) for check in checks)))

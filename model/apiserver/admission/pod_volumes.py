@@ -62,8 +62,8 @@ def _with_token_volume(pod: Pod) -> Pod:
     spec = pod.spec
     volumes = spec.rest.get("volumes") or ()
     names = (string_field(each, "name") for each in volumes)
-    existing = next((name for name in names if name.startswith(_TOKEN_VOLUME_PREFIX)), "")
-    mount = _TOKEN_VOLUME_MOUNT.set("name", existing) if existing else _TOKEN_VOLUME_MOUNT
+    existing_name = next((name for name in names if name.startswith(_TOKEN_VOLUME_PREFIX)), "")
+    mount = _TOKEN_VOLUME_MOUNT.set("name", existing_name) if existing_name else _TOKEN_VOLUME_MOUNT
 
     def mounted(container: Container) -> Container:
         mounts = container.rest.get("volumeMounts") or ()
@@ -71,11 +71,16 @@ def _with_token_volume(pod: Pod) -> Pod:
             return container
         return evolve(container, rest=container.rest.set("volumeMounts", (*mounts, mount)))
 
-    inits, mains = tuple(map(mounted, spec.init_containers)), tuple(map(mounted, spec.containers))
-    if (inits, mains) == (spec.init_containers, spec.containers):
+    init_containers, containers = (
+        tuple(map(mounted, spec.init_containers)),
+        tuple(map(mounted, spec.containers)),
+    )
+    if (init_containers, containers) == (spec.init_containers, spec.containers):
         return pod
-    rest = spec.rest if existing else spec.rest.set("volumes", (*volumes, _TOKEN_VOLUME))
-    return evolve(pod, spec=evolve(spec, init_containers=inits, containers=mains, rest=rest))
+    rest = spec.rest if existing_name else spec.rest.set("volumes", (*volumes, _TOKEN_VOLUME))
+    return evolve(
+        pod, spec=evolve(spec, init_containers=init_containers, containers=containers, rest=rest)
+    )
 
 
 def mark_ephemeral_claims(pod: Pod) -> Pod:

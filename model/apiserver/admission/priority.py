@@ -31,12 +31,15 @@ def admit_pod_priority(about: AdmissionAttributes) -> Subroutine:
     spec = pod.spec
     name = string_field(spec.rest, "priorityClassName")
     classes: tuple[PriorityClass, ...] = yield ListFromCache(PriorityClass.kind)
-    found = find_priority_class(name, classes)
-    if found is None:
+    priority_class = find_priority_class(name, classes)
+    if priority_class is None:
         return about.refused(
             f"no PriorityClass with name {name} was found", DenialReason.REFERENCE, name
         )
-    priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPT_LOWER_PRIORITY))
+    priority, policy = (
+        priority_class.value,
+        str(priority_class.rest.get("preemptionPolicy", _PREEMPT_LOWER_PRIORITY)),
+    )
     if _is_priority_set(spec, "priority") and spec.priority != priority:
         return about.refused(
             _PRIORITY_MISMATCH_MESSAGE.format("integer", "priority", spec.priority, priority)
@@ -49,8 +52,8 @@ def admit_pod_priority(about: AdmissionAttributes) -> Subroutine:
             )
         )
     rest = spec.rest.discard("priority").set("preemptionPolicy", policy)
-    if found.metadata.name:
-        rest = rest.set("priorityClassName", found.metadata.name)
+    if priority_class.metadata.name:
+        rest = rest.set("priorityClassName", priority_class.metadata.name)
     if priority == 0:
         rest = rest.set("priority", 0)
     return evolve(pod, spec=evolve(spec, priority=priority, rest=rest))
@@ -63,6 +66,7 @@ _PRIORITY_MISMATCH_MESSAGE = (
 
 
 def _is_priority_set(spec: PodSpec, key: str) -> bool:
+    """Return whether the spec sets a priority. An explicit 0 is kept in ``rest[key]``."""
     return spec.priority != 0 or spec.rest.get(key) == 0
 
 
@@ -107,7 +111,9 @@ def check_single_global_default(about: AdmissionAttributes) -> Subroutine:
     for each in classes:
         name = each.metadata.name
         if each.global_default and (about.operation == CREATE or name != about.obj.metadata.name):
-            why = f"PriorityClass {name} is already marked as default. Only one default can exist"
-            refused: Response = about.refused(why)
-            return refused
+            message = (
+                f"PriorityClass {name} is already marked as default. Only one default can exist"
+            )
+            rejection: Response = about.refused(message)
+            return rejection
     return None

@@ -145,6 +145,7 @@ def _describe_missing_resources(obj: object, names: Iterable[str]) -> str:
     messages = []
     for name in names:
         resource = base_resource_name(name)
+        # Only cpu and memory must be specified.
         if resource not in COMPUTE_RESOURCES[:2]:
             continue
         field = "limits" if name.startswith("limits.") else "requests"

@@ -142,12 +142,13 @@ def matches_quota_scopes(quota: ResourceQuota, obj: Any) -> bool:
     spec = quota.spec.rest
     scopes = [(str(scope), None) for scope in spec.get("scopes") or ()]
     selector = nested_object(spec, "scopeSelector")
-    chosen = [
+    selector_scopes = [
         (string_field(each, "scopeName"), each)
         for _, each in enumerate_list_field(selector, "matchExpressions")
     ]
     return all(
-        isinstance(obj, Pod) and _pod_matches_scope(obj, *scope) for scope in (*scopes, *chosen)
+        isinstance(obj, Pod) and _pod_matches_scope(obj, *scope)
+        for scope in (*scopes, *selector_scopes)
     )
 
 
@@ -156,27 +157,31 @@ def has_active_deadline(pod: Pod) -> bool:
     return pod.spec.rest.get("activeDeadlineSeconds") is not None
 
 
-def _pod_matches_scope(pod: Pod, scope: str, chosen: UntypedFields | None) -> bool:
+def _pod_matches_scope(pod: Pod, scope: str, expression: UntypedFields | None) -> bool:
+    """Return whether the pod is in a quota scope.
+
+    ``expression`` is the scope's entry in the ``scopeSelector``, or None if ``scopes`` lists it.
+    """
     match scope:
         case "Terminating" | "NotTerminating":
             return has_active_deadline(pod) == (scope == "Terminating")
         case "BestEffort" | "NotBestEffort":
             return (qos_class(pod.spec) == "BestEffort") == (scope == "BestEffort")
         case "PriorityClass":
-            named = pod.spec.rest.get("priorityClassName")
-            wanted = _scope_requirement(scope, chosen)
-            return matches_requirement(wanted, {scope: named} if named else {})
+            class_name = pod.spec.rest.get("priorityClassName")
+            requirement = _scope_requirement(scope, expression)
+            return matches_requirement(requirement, {scope: class_name} if class_name else {})
         case "CrossNamespacePodAffinity":
             return _uses_cross_namespace_affinity(pod)
         case _:
             return False
 
 
-def _scope_requirement(scope: str, chosen: UntypedFields | None) -> Requirement:
-    if chosen is None:
+def _scope_requirement(scope: str, expression: UntypedFields | None) -> Requirement:
+    if expression is None:
         return Requirement(scope, "Exists")
-    values = tuple(map(str, chosen.get("values") or ()))
-    return Requirement(scope, string_field(chosen, "operator"), values)
+    values = tuple(map(str, expression.get("values") or ()))
+    return Requirement(scope, string_field(expression, "operator"), values)
 
 
 def _uses_cross_namespace_affinity(pod: Pod) -> bool:

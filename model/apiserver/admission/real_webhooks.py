@@ -50,13 +50,18 @@ _REVIEW_OPTION_KEYS = ("fieldManager", "fieldValidation", "propagationPolicy")
 def call_real_webhook(
     hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions, phase: str
 ) -> Subroutine:
-    """Call a matching webhook. Return the object with its patch applied, or a rejection."""
+    """Call a matching webhook. Return the object with its patch applied, or a rejection.
+
+    The response comes from :class:`RecordedReplies`. ``phase`` is ``mutate``, ``reinvoke`` or
+    ``validate``.
+    """
     recorded = terms.admission.others
     assert isinstance(recorded, RecordedReplies)
     name, about = string_field(hook, "name"), recorded.as_requested(about) or about
     stored = None if about.old is None else (yield from etcd_get(store_key_of(about.old)))
     revision = 0 if stored is None else stored.mod_revision
     subject = about.subject.kind + (f" {key_of(about.old)}" if about.old else "")
+    # A description and the stored revision identify the call among the recorded replies.
     call = (
         (
             f"{phase} {subject} with "
@@ -68,9 +73,9 @@ def call_real_webhook(
     version = next(
         each for each in versions if webhook_requests.has_matching_rule(hook, about, (each,))
     )
-    seen = yield from _convert_attributes(about, version, recorded, call)
+    converted = yield from _convert_attributes(about, version, recorded, call)
     if recorded.missing((call,)):
-        request = _build_admission_request(seen, terms, version, versions[0], revision)
+        request = _build_admission_request(converted, terms, version, versions[0], revision)
         request |= _original_request_fields(about, terms, recorded)
         yield from stop_for_webhook_call(PendingWebhookCall(phase, hook, freeze(request), (call,)))
     (reply,) = recorded.replies_to((call,))
@@ -84,90 +89,105 @@ def call_real_webhook(
         return about.obj
     if about.operation == DELETE:
         return webhook_requests.patch_on_delete_error(name)
-    patched = _apply_webhook_patch(seen, terms, version, revision, reply)
-    if isinstance(patched, Response) or seen is about:
+    patched = _apply_webhook_patch(converted, terms, version, revision, reply)
+    if isinstance(patched, Response) or converted is about:
         return patched
-    back = (f"result of {call[0]}", revision)
+    convert_back_call = (f"result of {call[0]}", revision)
     result = yield from _convert_attributes(
-        evolve(seen, obj=patched, old=None), versions[0], recorded, back
+        evolve(converted, obj=patched, old=None), versions[0], recorded, convert_back_call
     )
     return result.obj
 
 
 def _convert_attributes(
-    about: AdmissionAttributes, version: str, recorded: RecordedReplies, call: tuple[str, int]
+    attributes: AdmissionAttributes, version: str, recorded: RecordedReplies, call: tuple[str, int]
 ) -> Subroutine:
     """Return the attributes with custom resources converted to another version of their kind."""
-    is_custom = isinstance(about.subject, CustomResource) and about.subresource != SCALE_SUBRESOURCE
-    if not is_custom or about.row.api_version == version:
-        return about
-    definition = yield from cached_crd_of(about.row)
-    row = kind_for_crd_version(definition, version.rpartition("/")[2])
-    fields = {name: obj for name, obj in (("obj", about.obj), ("old", about.old)) if obj}
-    wanted = [
-        (f"{name} for {call[0]}", call[1], evolve(obj, api_version=about.row.api_version))
+    is_custom = (
+        isinstance(attributes.subject, CustomResource)
+        and attributes.subresource != SCALE_SUBRESOURCE
+    )
+    if not is_custom or attributes.row.api_version == version:
+        return attributes
+    definition = yield from cached_crd_of(attributes.row)
+    target_kind = kind_for_crd_version(definition, version.rpartition("/")[2])
+    fields = {name: obj for name, obj in (("obj", attributes.obj), ("old", attributes.old)) if obj}
+    conversions = [
+        (f"{name} for {call[0]}", call[1], evolve(obj, api_version=attributes.row.api_version))
         for name, obj in fields.items()
     ]
-    objects = yield from convert_objects(definition, row, wanted, recorded)
-    return evolve(about, defined=row, **dict(zip(fields, objects, strict=True)))
+    objects = yield from convert_objects(definition, target_kind, conversions, recorded)
+    return evolve(attributes, defined=target_kind, **dict(zip(fields, objects, strict=True)))
 
 
 def _review_object_json(
-    obj: Any, about: AdmissionAttributes, terms: HandlerOptions, version: str, revision: int
+    obj: Any, attributes: AdmissionAttributes, options: HandlerOptions, version: str, revision: int
 ) -> dict[str, Any]:
-    if about.subresource == SCALE_SUBRESOURCE:
-        return scale_json(obj, revision, about.row.schema)
-    return render_object(obj, revision, version, terms.release, about.row.schema)
+    if attributes.subresource == SCALE_SUBRESOURCE:
+        return scale_json(obj, revision, attributes.row.schema)
+    return render_object(obj, revision, version, options.release, attributes.row.schema)
 
 
 def _build_admission_request(
-    about: AdmissionAttributes, terms: HandlerOptions, version: str, requested: str, revision: int
+    attributes: AdmissionAttributes,
+    options: HandlerOptions,
+    version: str,
+    requested: str,
+    revision: int,
 ) -> dict[str, Any]:
     """Return the ``request`` of the AdmissionReview, for a webhook that takes this apiVersion."""
-    request = dict(webhook_requests.admission_request_fields(about, terms.dry_run))
+    request = dict(webhook_requests.admission_request_fields(attributes, options.dry_run))
     for field in ("kind", "resource"):
         base = request[field]
         for key, api_version in ((field, version), (f"request{field.title()}", requested)):
-            group, _, number = api_version.rpartition("/")
-            is_posted = (
-                field == "kind" and about.subresource in webhook_requests.SUBRESOURCE_BODY_KINDS
+            group, _, version_name = api_version.rpartition("/")
+            is_body_kind = (
+                field == "kind"
+                and attributes.subresource in webhook_requests.SUBRESOURCE_BODY_KINDS
             )
-            request[key] = base if is_posted else {**base, "group": group, "version": number}
-    if about.subresource == SCALE_SUBRESOURCE:
+            request[key] = (
+                base if is_body_kind else {**base, "group": group, "version": version_name}
+            )
+    if attributes.subresource == SCALE_SUBRESOURCE:
         request["kind"] = request["requestKind"] = _SCALE_KIND
-    if about.subresource:
-        request["requestSubResource"] = about.subresource
-    if about.subject.kind == "Namespace":
+    if attributes.subresource:
+        request["requestSubResource"] = attributes.subresource
+    if attributes.subject.kind == "Namespace":
         request["namespace"] = request["name"]
-    for field, obj in (("object", about.obj), ("oldObject", about.old)):
-        if obj is not None and about.subresource not in webhook_requests.SUBRESOURCE_BODY_KINDS:
-            request[field] = _review_object_json(obj, about, terms, version, revision)
-    user = terms.user or evolve(ADMINISTRATOR, groups=(*ADMINISTRATOR.groups, AUTHENTICATED))
+    for field, obj in (("object", attributes.obj), ("oldObject", attributes.old)):
+        if (
+            obj is not None
+            and attributes.subresource not in webhook_requests.SUBRESOURCE_BODY_KINDS
+        ):
+            request[field] = _review_object_json(obj, attributes, options, version, revision)
+    user = options.user or evolve(ADMINISTRATOR, groups=(*ADMINISTRATOR.groups, AUTHENTICATED))
     request["userInfo"] = {"username": user.name, "groups": list(user.groups)}
     return {key: value for key, value in request.items() if value != ""}
 
 
 def _original_request_fields(
-    about: AdmissionAttributes, terms: HandlerOptions, recorded: RecordedReplies
+    attributes: AdmissionAttributes, handler_options: HandlerOptions, recorded: RecordedReplies
 ) -> dict[str, Any]:
     """Return the fields of the review that repeat the request: options, and a posted object."""
     query, body = parse_query(recorded.query), parse_json_object(recorded.body) or {}
     options: dict[str, Any] = {key: query[key] for key in _REVIEW_OPTION_KEYS if key in query}
     if query.get("gracePeriodSeconds", "").isdecimal() and len(query["gracePeriodSeconds"]) < 19:
         options["gracePeriodSeconds"] = int(query["gracePeriodSeconds"])
-    options |= body if about.operation == DELETE else {}
-    options |= {"dryRun": ["All"]} if terms.dry_run else {}
-    head = {"kind": f"{about.operation.title()}Options", "apiVersion": "meta.k8s.io/v1"}
-    if about.subresource not in webhook_requests.SUBRESOURCE_BODY_KINDS:
-        return {"options": options | head}
-    posted = dict(webhook_requests.admission_request_fields(about, terms.dry_run))["object"]
-    metadata = body.get("metadata", {}) | {"namespace": about.subject.metadata.namespace}
-    return {"options": options | head, "object": body | posted | {"metadata": metadata}}
+    options |= body if attributes.operation == DELETE else {}
+    options |= {"dryRun": ["All"]} if handler_options.dry_run else {}
+    type_meta = {"kind": f"{attributes.operation.title()}Options", "apiVersion": "meta.k8s.io/v1"}
+    if attributes.subresource not in webhook_requests.SUBRESOURCE_BODY_KINDS:
+        return {"options": options | type_meta}
+    posted = dict(webhook_requests.admission_request_fields(attributes, handler_options.dry_run))[
+        "object"
+    ]
+    metadata = body.get("metadata", {}) | {"namespace": attributes.subject.metadata.namespace}
+    return {"options": options | type_meta, "object": body | posted | {"metadata": metadata}}
 
 
 def _apply_webhook_patch(
-    about: AdmissionAttributes,
-    terms: HandlerOptions,
+    attributes: AdmissionAttributes,
+    options: HandlerOptions,
     version: str,
     revision: int,
     reply: WebhookReply,
@@ -175,20 +195,21 @@ def _apply_webhook_patch(
     """Apply the patch to the object as the webhook saw it; return the object or an error."""
     try:
         data = apply_json_patch(
-            _review_object_json(about.obj, about, terms, version, revision), parse_json(reply.body)
+            _review_object_json(attributes.obj, attributes, options, version, revision),
+            parse_json(reply.body),
         )
-        if about.subresource == SCALE_SUBRESOURCE:
+        if attributes.subresource == SCALE_SUBRESOURCE:
             replicas = nested_object(freeze(data), "spec").get("replicas", 0)
             if type(replicas) is not int:
                 raise Unreadable("spec.replicas: expected a whole number")
-            return with_replicas(about.obj, replicas, about.row.schema)
-        obj, _ = decode_request_object(data, Route(about.row, version), "Ignore")
+            return with_replicas(attributes.obj, replicas, attributes.row.schema)
+        obj, _ = decode_request_object(data, Route(attributes.row, version), "Ignore")
     except (Unpatchable, Undecodable, Unreadable, ValueError) as error:
         return webhook_requests.internal_error(str(error))
-    old = about.obj.metadata
+    old = attributes.obj.metadata
     metadata = evolve(obj.metadata, namespace=obj.metadata.namespace or old.namespace)
     if metadata.namespace != old.namespace or (
-        about.operation != CREATE and metadata.name != old.name
+        attributes.operation != CREATE and metadata.name != old.name
     ):
         return VerbatimErrorResponse(
             400, "BadRequest", "a webhook changed the name or namespace of the object"

@@ -83,8 +83,9 @@ class RecordedReplies:
 
         A write to ``scale`` updates its parent, and an eviction deletes its pod, without a review.
         """
-        place = parse_api_path(self.path)
-        subresource = "".join(place.within[2:3]) if place else ""
+        api_path = parse_api_path(self.path)
+        # The path's segments are the resource, the name and the subresource, if any.
+        subresource = "".join(api_path.within[2:3]) if api_path else ""
         if subresource == "eviction" and about.operation == DELETE:
             return None
         return (
@@ -99,8 +100,8 @@ class RecordedReplies:
 
     def missing(self, calls: Sequence[tuple[str, int]]) -> list[int]:
         """Return the indices of the calls that a trial has yet to make."""
-        known = {(each.call, each.revision) for each in self.replies}
-        return [n for n, call in enumerate(calls) if self.is_trial and call not in known]
+        answered = {(each.call, each.revision) for each in self.replies}
+        return [n for n, call in enumerate(calls) if self.is_trial and call not in answered]
 
     def replies_to(self, calls: Sequence[tuple[str, int]]) -> list[WebhookReply]:
         """Return the reply to each call.

@@ -61,6 +61,7 @@ _SELECTOR_CONFLICT_MESSAGE = (
 def merge_runtime_scheduling(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
     """Return the pod spec merged with the RuntimeClass's node selector and tolerations."""
     tolerations = (*spec.tolerations, *scheduling.tolerations)
+    # Drop each toleration that another one covers.
     needed: list[Toleration] = []
     for number, each in enumerate(tolerations):
         later = [other for other in tolerations[number:] if other != each]
@@ -70,16 +71,21 @@ def merge_runtime_scheduling(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
     return evolve(spec, node_selector=selector, tolerations=tuple(needed))
 
 
-def _is_toleration_superset(wide: Toleration, narrow: Toleration) -> bool:
-    """Return whether ``wide`` tolerates all that ``narrow`` does, for as long (``isSuperset``)."""
-    if wide == narrow:
+def _is_toleration_superset(superset: Toleration, subset: Toleration) -> bool:
+    """Return whether ``superset`` tolerates all that ``subset`` does, for at least as long.
+
+    Models ``isSuperset``.
+    """
+    if superset == subset:
         return True
-    if wide.key != narrow.key and wide.key:
+    if superset.key != subset.key and superset.key:
         return False
-    if wide.effect not in ("", narrow.effect):
+    if superset.effect not in ("", subset.effect):
         return False
-    if wide.toleration_seconds is not None:
-        seconds = narrow.toleration_seconds
-        if seconds is None or seconds > wide.toleration_seconds:
+    if superset.toleration_seconds is not None:
+        seconds = subset.toleration_seconds
+        if seconds is None or seconds > superset.toleration_seconds:
             return False
-    return wide.operator == "Exists" or (narrow.operator == "Equal" and wide.value == narrow.value)
+    return superset.operator == "Exists" or (
+        subset.operator == "Equal" and superset.value == subset.value
+    )

@@ -84,8 +84,8 @@ class SlowWebhook:
     then: Any = FixedVerdictWebhook()
 
     def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
-        found = self.then.answer(review)
-        return found if isinstance(found, NoResponse) else NoResponse(self.seconds, found)
+        response = self.then.answer(review)
+        return response if isinstance(response, NoResponse) else NoResponse(self.seconds, response)
 
 
 BEHAVIOUR_ANNOTATION_PREFIX = "webhook.wavetank/"

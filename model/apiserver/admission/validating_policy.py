@@ -54,18 +54,18 @@ def enforce_admission_policies(about: AdmissionAttributes, terms: HandlerOptions
     failures: list[PolicyFailure] = yield from _evaluate_bindings(about, terms, "Deny")
     if not failures:
         return None
-    first, row = failures[0], about.row
-    why = (
+    first, kind_info = failures[0], about.row
+    denial = (
         f"ValidatingAdmissionPolicy '{first.policy}' with binding '{first.binding}' "
         f"denied request: {first.message}"
     )
-    resource = f"{row.plural}.{row.group}".removesuffix(".")
-    message = f'{resource} "{about.name}" is forbidden: {why}'
+    resource = f"{kind_info.plural}.{kind_info.group}".removesuffix(".")
+    message = f'{resource} "{about.name}" is forbidden: {denial}'
     return VerbatimErrorResponse(
         _STATUS_CODES_BY_REASON.get(first.reason, 422),
         first.reason,
         message,
-        causes=(Cause("", "", why),),
+        causes=(Cause("", "", denial),),
     )
 
 
@@ -79,47 +79,58 @@ def policy_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> Subrou
 
 
 def _evaluate_bindings(
-    about: AdmissionAttributes, terms: HandlerOptions, action: str
+    attributes: AdmissionAttributes, options: HandlerOptions, action: str
 ) -> Subroutine:
     """Return the failures under the bindings that have this validation action."""
-    rules, found = terms.admission.rules, list[PolicyFailure]()
-    if rules is None or about.subject.kind in (POLICY_KIND, POLICY_BINDING_KIND):
-        return found
+    evaluator, failures = options.admission.rules, list[PolicyFailure]()
+    if evaluator is None or attributes.subject.kind in (POLICY_KIND, POLICY_BINDING_KIND):
+        return failures
     for binding in (yield ListFromCache(POLICY_BINDING_KIND)):
-        bound = binding.spec.rest
-        cached = yield GetFromCache(POLICY_KIND, string_field(bound, "policyName"))
-        if cached is None or action not in (bound.get("validationActions") or ()):
+        binding_spec = binding.spec.rest
+        cached = yield GetFromCache(POLICY_KIND, string_field(binding_spec, "policyName"))
+        if cached is None or action not in (binding_spec.get("validationActions") or ()):
             continue
         spec = cached.obj.spec.rest
         if not (
-            yield from _matches_resources(nested_object(spec, "matchConstraints"), about, terms)
+            yield from _matches_resources(
+                nested_object(spec, "matchConstraints"), attributes, options
+            )
         ):
             continue
         if not (
-            yield from _matches_resources(nested_object(bound, "matchResources"), about, terms)
+            yield from _matches_resources(
+                nested_object(binding_spec, "matchResources"), attributes, options
+            )
         ):
             continue
         names = cached.obj.metadata.name, binding.metadata.name
-        parameters = yield from _resolve_params(spec, nested_object(bound, "paramRef"), about)
+        parameters = yield from _resolve_params(
+            spec, nested_object(binding_spec, "paramRef"), attributes
+        )
         if isinstance(parameters, str):
             if spec.get("failurePolicy") != "Ignore":
-                found.append(PolicyFailure(*names, f"failed to configure binding: {parameters}"))
+                failures.append(PolicyFailure(*names, f"failed to configure binding: {parameters}"))
             continue
-        variables = yield from _request_variables(about, terms)
+        variables = yield from _request_variables(attributes, options)
         for each in parameters:
-            results = _evaluate_validations(spec, rules, variables | {"params": each})
-            found += (PolicyFailure(*names, *result) for result in results)
-    return found
+            results = _evaluate_validations(spec, evaluator, variables | {"params": each})
+            failures += (PolicyFailure(*names, *result) for result in results)
+    return failures
 
 
 def _matches_resources(
-    match: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+    match: UntypedFields, attributes: AdmissionAttributes, options: HandlerOptions
 ) -> Subroutine:
     """Return whether a ``MatchResources`` selects the request. Without rules, any resource does."""
 
     def by_any(rules: tuple[UntypedFields, ...]) -> Subroutine:
-        named = (r for r in rules if about.name in (r.get("resourceNames") or (about.name,)))
-        return (yield from should_call_webhook(match.set("rules", tuple(named)), about, terms))
+        named = (
+            r for r in rules if attributes.name in (r.get("resourceNames") or (attributes.name,))
+        )
+        # A policy matches by the same rules and selectors as a webhook.
+        return (
+            yield from should_call_webhook(match.set("rules", tuple(named)), attributes, options)
+        )
 
     if (yield from by_any(match.get("excludeResourceRules") or ())):
         return False
@@ -127,30 +138,30 @@ def _matches_resources(
 
 
 def _resolve_params(
-    policy: UntypedFields, reference: UntypedFields, about: AdmissionAttributes
+    policy: UntypedFields, reference: UntypedFields, attributes: AdmissionAttributes
 ) -> Subroutine:
     """Return the parameter objects as JSON data, or the reason why the binding is unusable."""
-    of_kind = nested_object(policy, "paramKind")
-    if not of_kind or not reference:
+    param_kind = nested_object(policy, "paramKind")
+    if not param_kind or not reference:
         return [None]
     kind, group = (
-        string_field(of_kind, "kind"),
-        string_field(of_kind, "apiVersion").rpartition("/")[0],
+        string_field(param_kind, "kind"),
+        string_field(param_kind, "apiVersion").rpartition("/")[0],
     )
-    row = KINDS.get(kind)
-    if row is None or row.group != group:
-        row = yield from find_custom_kind(f"{kind}.{group}")
-    if row is None:
+    kind_info = KINDS.get(kind)
+    if kind_info is None or kind_info.group != group:
+        kind_info = yield from find_custom_kind(f"{kind}.{group}")
+    if kind_info is None:
         return f"failed to find resource referenced by paramKind: {kind}"
-    namespace = string_field(reference, "namespace") or about.subject.metadata.namespace
-    if row.namespaced and not namespace:
+    namespace = string_field(reference, "namespace") or attributes.subject.metadata.namespace
+    if kind_info.namespaced and not namespace:
         return (
             "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources"
         )
-    objects = yield ListFromCache(row.name, namespace if row.namespaced else "")
-    found = [encode_object(each) for each in objects if _matches_param_ref(each, reference)]
-    if found or reference.get("parameterNotFoundAction") == "Allow":
-        return found
+    objects = yield ListFromCache(kind_info.name, namespace if kind_info.namespaced else "")
+    params = [encode_object(each) for each in objects if _matches_param_ref(each, reference)]
+    if params or reference.get("parameterNotFoundAction") == "Allow":
+        return params
     return "no params found for policy binding with `Deny` parameterNotFoundAction"
 
 
@@ -164,32 +175,32 @@ def _matches_param_ref(obj: Any, reference: UntypedFields) -> bool:
     return matches(selector, obj.metadata.labels)
 
 
-def _request_variables(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
+def _request_variables(attributes: AdmissionAttributes, options: HandlerOptions) -> Subroutine:
     request, user = (
-        dict(admission_request_fields(about, terms.dry_run)),
-        terms.user or ADMINISTRATOR,
+        dict(admission_request_fields(attributes, options.dry_run)),
+        options.user or ADMINISTRATOR,
     )
     variables = {name: request.pop(name) for name in ("object", "oldObject")}
     request["userInfo"] = {"username": user.name, "groups": list(user.groups)}
     request |= {"requestKind": request["kind"], "requestResource": request["resource"]}
-    cached = yield GetFromCache(Namespace.kind, about.subject.metadata.namespace)
+    cached = yield GetFromCache(Namespace.kind, attributes.subject.metadata.namespace)
     namespace = None if cached is None else encode_object(cached.obj)
     return variables | {"request": request, "namespaceObject": namespace}
 
 
 def _evaluate_validations(
-    policy: UntypedFields, rules: CelEvaluator, given: Mapping[str, Any]
+    policy: UntypedFields, evaluator: CelEvaluator, inputs: Mapping[str, Any]
 ) -> Iterator[tuple[str, str]]:
     """Yield the message and reason of each validation that fails."""
     values: dict[str, Any] = {}
-    unknown, variables = set[str](), {**given, "variables": values}
+    unevaluated, variables = set[str](), {**inputs, "variables": values}
 
     def evaluate(expression: str) -> Any:
         """Return the value of an expression, or None if it cannot be evaluated."""
         used = re.findall(r"\bvariables\.(\w+)", expression)
-        if not _is_supported_expression(expression, rules) or not unknown.isdisjoint(used):
+        if not _is_supported_expression(expression, evaluator) or not unevaluated.isdisjoint(used):
             return None
-        return rules.evaluate(expression, variables)
+        return evaluator.evaluate(expression, variables)
 
     def error(expression: str, result: CelErrorMessage) -> Iterator[tuple[str, str]]:
         if policy.get("failurePolicy") != "Ignore":
@@ -205,7 +216,7 @@ def _evaluate_validations(
     for _, entry in enumerate_list_field(policy, "variables"):
         result = evaluate(string_field(entry, "expression"))
         if result is None:
-            unknown.add(string_field(entry, "name"))
+            unevaluated.add(string_field(entry, "name"))
         elif not isinstance(result, CelErrorMessage):  # otherwise an expression that uses it fails
             values[string_field(entry, "name")] = result
     for _, entry in enumerate_list_field(policy, "validations"):
@@ -223,9 +234,9 @@ def _expressions(policy: UntypedFields, field: str) -> Iterator[str]:
     return (string_field(each, "expression") for _, each in enumerate_list_field(policy, field))
 
 
-def _is_supported_expression(expression: str, rules: CelEvaluator | None) -> bool:
+def _is_supported_expression(expression: str, evaluator: CelEvaluator | None) -> bool:
     uses_authorizer = re.search(r"(?<![.\w])authorizer\.", expression)
-    return rules is not None and not uses_authorizer and rules.understands(expression)
+    return evaluator is not None and not uses_authorizer and evaluator.understands(expression)
 
 
 def unsupported_expressions(policy: UntypedFields, rules: CelEvaluator | None) -> Iterator[str]:

@@ -1,9 +1,9 @@
 """Calls the mutating and validating admission webhooks that match a request.
 
-Models the dispatchers in ``apiserver/pkg/admission/plugin/webhook``. The behaviour of a webhook is
-a value (see ``simulated_webhooks``), or else it is real (see ``real_webhooks``). No simulated time
-passes during a call: a response slower than ``timeoutSeconds`` counts as a timeout. Not modelled:
-match conditions of simulated webhooks, and patches to bindings and evictions.
+Models the dispatchers in ``apiserver/pkg/admission/plugin/webhook``. A webhook is either simulated
+(see ``simulated_webhooks``) or real (see ``real_webhooks``). No simulated time passes during a
+call: a response slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match conditions
+of simulated webhooks, and patches to bindings and evictions.
 """
 
 from __future__ import annotations
@@ -85,12 +85,12 @@ def call_mutating_webhooks(
 
     On the reinvocation pass, ``before`` is the result of the first pass.
     """
-    done = before or MutationRound(about.obj)
+    progress = before or MutationRound(about.obj)
     for index, hook in enumerate(
         (yield from _list_webhooks(MutatingWebhookConfiguration.kind, about))
     ):
-        about = evolve(about, obj=done.obj)
-        if before is not None and index not in done.due:
+        about = evolve(about, obj=progress.obj)
+        if before is not None and index not in progress.due:
             continue
         if not (yield from should_call_webhook(hook, about, terms)):
             continue
@@ -100,7 +100,7 @@ def call_mutating_webhooks(
             )
             if isinstance(changed, Response):
                 return changed
-            done = done.then(changed)
+            progress = progress.then(changed)
         else:
             verdict = _call_simulated_webhook(
                 (yield from _resolve_webhook_backend(hook, about)), about, terms
@@ -111,10 +111,10 @@ def call_mutating_webhooks(
                 changed = _apply_webhook_patch(hook, about, verdict)
                 if isinstance(changed, Response):
                     return changed
-                done = done.then(changed)
+                progress = progress.then(changed)
         if string_field(hook, "reinvocationPolicy") == "IfNeeded":
-            done = evolve(done, asked=done.asked | {index})
-    return done
+            progress = evolve(progress, asked=progress.asked | {index})
+    return progress
 
 
 def call_validating_webhooks(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
@@ -137,91 +137,98 @@ def call_validating_webhooks(about: AdmissionAttributes, terms: HandlerOptions) 
 
 
 def _call_real_webhook(
-    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions, phase: str
+    hook: UntypedFields, attributes: AdmissionAttributes, options: HandlerOptions, phase: str
 ) -> Subroutine:
     # Imported on demand: only external clients have real webhooks.
     from wavetank.model.apiserver.admission.real_webhooks import call_real_webhook
 
-    return call_real_webhook(hook, about, terms, phase)
+    return call_real_webhook(hook, attributes, options, phase)
 
 
-def _list_webhooks(kind: str, about: AdmissionAttributes) -> Subroutine:
+def _list_webhooks(kind: str, attributes: AdmissionAttributes) -> Subroutine:
     """Return the webhooks in configuration order; none for a request on a webhook configuration."""
-    if about.subject.kind in _WEBHOOK_CONFIGURATION_KINDS:
+    if attributes.subject.kind in _WEBHOOK_CONFIGURATION_KINDS:
         return ()
-    found = yield ListFromCache(kind)
+    configurations = yield ListFromCache(kind)
     return tuple(
         hook.set(
             BEHAVIOUR_KEY,
             webhook_from_annotations(each.metadata.annotations, string_field(hook, "name")),
         ).set(CONFIGURATION_NAME_KEY, each.metadata.name)
-        for each in found
+        for each in configurations
         for _, hook in enumerate_list_field(each.rest, "webhooks")
     )
 
 
-def _resolve_webhook_backend(hook: UntypedFields, about: AdmissionAttributes) -> Subroutine:
+def _resolve_webhook_backend(hook: UntypedFields, attributes: AdmissionAttributes) -> Subroutine:
     """Return the webhook, marked as down if it runs in-cluster and its Service has no backend."""
     if not isinstance(hook.get(BEHAVIOUR_KEY), InClusterWebhook):
         return hook
     reference = nested_object(hook, "clientConfig", "service")
     namespace, name = string_field(reference, "namespace"), string_field(reference, "name")
     cached = yield GetFromCache(Service.kind, f"{namespace}/{name}")
-    down, number = hook.set(BEHAVIOUR_KEY, UnreachableWebhook()), reference.get("port", 443)
+    unreachable, port_number = (
+        hook.set(BEHAVIOUR_KEY, UnreachableWebhook()),
+        reference.get("port", 443),
+    )
     if cached is None:
-        return down.set(_RESOLVE_ERROR_KEY, f'service "{name}" not found')
+        return unreachable.set(_RESOLVE_ERROR_KEY, f'service "{name}" not found')
     if cached.obj.spec.type == "ExternalName":
         return hook
-    ports = [each.name for each in cached.obj.spec.ports if each.port == number]
-    if not ports:
-        return down.set(_RESOLVE_ERROR_KEY, f'no service port {number} found for service "{name}"')
-    ready = [
+    port_names = [each.name for each in cached.obj.spec.ports if each.port == port_number]
+    if not port_names:
+        return unreachable.set(
+            _RESOLVE_ERROR_KEY, f'no service port {port_number} found for service "{name}"'
+        )
+    ready_pods = [
         endpoint.target_ref
         for each in (yield ListFromCache(EndpointSlice.kind, namespace))
         if each.metadata.labels.get(SERVICE_NAME_LABEL) == name
-        and any(port.name in ports for port in each.ports)
+        and any(port.name in port_names for port in each.ports)
         for endpoint in each.endpoints
         if endpoint.ready
     ]
-    if about.subject.kind != EndpointSlice.kind:
-        return hook if ready else down
-    for pod in ready:  # the write under review may be the one that removes a lost pod
+    if attributes.subject.kind != EndpointSlice.kind:
+        return hook if ready_pods else unreachable
+    for pod in ready_pods:  # the write under review may be the one that removes a lost pod
         if pod is None or (yield GetFromCache("Pod", f"{namespace}/{pod.name}")):
             return hook
-    return down
+    return unreachable
 
 
 def _call_simulated_webhook(
-    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+    hook: UntypedFields, attributes: AdmissionAttributes, options: HandlerOptions
 ) -> WebhookVerdict | Response:
     """Call the webhook; return its verdict or a rejection. Failures follow ``failurePolicy``."""
     name = string_field(hook, "name")
-    admission = terms.admission
+    admission = options.admission
     webhook = hook.get(BEHAVIOUR_KEY) or admission.webhooks.get(name, admission.others)
-    result = webhook.answer(freeze(dict(admission_request_fields(about, terms.dry_run))))
-    seconds = hook.get("timeoutSeconds", 10)
-    if isinstance(result, NoResponse) and result.after is not None and result.after < seconds:
+    result = webhook.answer(freeze(dict(admission_request_fields(attributes, options.dry_run))))
+    timeout = hook.get("timeoutSeconds", 10)
+    if isinstance(result, NoResponse) and result.after is not None and result.after < timeout:
         result = result.late
     if isinstance(result, WebhookVerdict):
         return result if result.allowed else webhook_denial_response(name, result)
     if string_field(hook, "failurePolicy") == "Ignore":
         return WebhookVerdict()
-    why = hook.get(_RESOLVE_ERROR_KEY) or call_failure_message(result)
-    post = f'Post "{webhook_url(hook)}?timeout={seconds}s": {why}'
+    failure = hook.get(_RESOLVE_ERROR_KEY) or call_failure_message(result)
+    post = f'Post "{webhook_url(hook)}?timeout={timeout}s": {failure}'
     return internal_error(f'failed calling webhook "{name}": failed to call webhook: {post}')
 
 
 def _apply_webhook_patch(
-    hook: UntypedFields, about: AdmissionAttributes, verdict: WebhookVerdict
+    hook: UntypedFields, attributes: AdmissionAttributes, verdict: WebhookVerdict
 ) -> Any:
     """Return the object with the webhook's patch and defaults applied, or an error response."""
     name = string_field(hook, "name")
-    if about.operation == DELETE:
+    if attributes.operation == DELETE:
         return patch_on_delete_error(name)
     try:
-        data = apply_json_patch(encode_object(about.obj), thaw(verdict.patch))
-        if struct := struct_name_of_kind(about.row):
-            data, _ = prune_to_struct(data, struct, f"the patched object is no {about.row.kind}")
-        return prepare_for_storage(decode_object(data, row=about.row))
+        data = apply_json_patch(encode_object(attributes.obj), thaw(verdict.patch))
+        if struct := struct_name_of_kind(attributes.row):
+            data, _ = prune_to_struct(
+                data, struct, f"the patched object is no {attributes.row.kind}"
+            )
+        return prepare_for_storage(decode_object(data, row=attributes.row))
     except (Unpatchable, Undecodable, Unreadable) as error:
         return internal_error(str(error))

@@ -1,7 +1,7 @@
-"""Which admission webhooks match a request, what they are sent, and how their errors are worded.
+"""Admission webhook matching, AdmissionReview requests and webhook error messages.
 
 Models ``apiserver/pkg/admission/plugin/webhook`` (generic, predicates). ``webhook_dispatch`` calls
-them.
+the webhooks.
 """
 
 from __future__ import annotations
@@ -51,16 +51,16 @@ def equivalent_versions(
     hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
 ) -> Subroutine:
     """Return the apiVersions in which the webhook may get the request, the request's own first."""
-    row = about.row
-    served = [terms.api_version or row.api_version]
+    kind_info = about.row
+    served = [terms.api_version or kind_info.api_version]
     if string_field(hook, "matchPolicy") != "Exact":
-        served += [row.api_version, *row.served]
+        served += [kind_info.api_version, *kind_info.served]
         if (
             about.defined
             and is_real_webhook(hook, terms)
-            and (found := (yield from cached_crd_of(row)))
+            and (crd := (yield from cached_crd_of(kind_info)))
         ):
-            served += [each.api_version for _, each in kinds_from_crd(found)]
+            served += [each.api_version for _, each in kinds_from_crd(crd)]
     return tuple(served)
 
 
@@ -109,25 +109,25 @@ def _selector_matches(hook: UntypedFields, field: str, labels: Mapping[str, str]
 
 
 def _rule_matches(
-    rule: UntypedFields, about: AdmissionAttributes, versions: tuple[str, ...]
+    rule: UntypedFields, attributes: AdmissionAttributes, versions: tuple[str, ...]
 ) -> bool:
     """Return whether a rule matches the request's operation and resource."""
-    row = about.row
+    kind_info = attributes.row
     scope = rule.get("scope", "*")
-    if scope not in ("*", "Namespaced" if about.subject.metadata.namespace else "Cluster"):
+    if scope not in ("*", "Namespaced" if attributes.subject.metadata.namespace else "Cluster"):
         return False
     return (
-        _rule_field_matches(rule, "operations", (about.operation,))
-        and _rule_field_matches(rule, "apiGroups", (row.group,))
+        _rule_field_matches(rule, "operations", (attributes.operation,))
+        and _rule_field_matches(rule, "apiGroups", (kind_info.group,))
         and _rule_field_matches(rule, "apiVersions", versions)
-        and not {*_resource_patterns(row.plural, about.subresource)}.isdisjoint(
+        and not {*_resource_patterns(kind_info.plural, attributes.subresource)}.isdisjoint(
             rule.get("resources", ())
         )
     )
 
 
-def _rule_field_matches(rule: UntypedFields, field: str, words: tuple[str, ...]) -> bool:
-    return any(word in ("*", *words) for word in rule.get(field, ()))
+def _rule_field_matches(rule: UntypedFields, field: str, values: tuple[str, ...]) -> bool:
+    return any(pattern in ("*", *values) for pattern in rule.get(field, ()))
 
 
 def _resource_patterns(plural: str, subresource: str) -> tuple[str, ...]:
@@ -144,11 +144,13 @@ def admission_request_fields(
     about: AdmissionAttributes, dry_run: bool
 ) -> Iterator[tuple[str, Any]]:
     """Yield the fields of the AdmissionReview's ``request``."""
-    row, metadata = about.row, about.subject.metadata
-    group = {"group": row.group, "version": row.version}
-    posted_group, kind = SUBRESOURCE_BODY_KINDS.get(about.subresource, (row.group, row.kind))
-    yield "kind", {**group, "group": posted_group, "kind": kind}
-    yield "resource", {**group, "resource": row.plural}
+    kind_info, metadata = about.row, about.subject.metadata
+    group_version = {"group": kind_info.group, "version": kind_info.version}
+    posted_group, kind = SUBRESOURCE_BODY_KINDS.get(
+        about.subresource, (kind_info.group, kind_info.kind)
+    )
+    yield "kind", {**group_version, "group": posted_group, "kind": kind}
+    yield "resource", {**group_version, "resource": kind_info.plural}
     if about.subresource:
         yield "subResource", about.subresource
     yield "name", metadata.name
@@ -187,9 +189,9 @@ def internal_error(why: str) -> Response:
 
 def webhook_denial_response(name: str, verdict: WebhookVerdict) -> Response:
     """Return the response for a webhook's denial, with a status code of at least 400."""
-    why = verdict.message or verdict.reason
+    explanation = verdict.message or verdict.reason
     text = f'admission webhook "{name}" denied the request'
-    message = f"{text}: {why}" if why else f"{text} without explanation"
+    message = f"{text}: {explanation}" if explanation else f"{text} without explanation"
     return VerbatimErrorResponse(max(verdict.code, 400), verdict.reason, message)
 
 

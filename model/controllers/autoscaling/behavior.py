@@ -37,16 +37,18 @@ class RecommendationHistory:
 
 def _scaling_rules(behavior: Any) -> tuple[Any, Any]:
     """Return the ``scaleUp`` and ``scaleDown`` rules as JSON, with the API server's defaults."""
-    full = set_hpa_behavior_defaults(behavior or FrozenMap())
-    return full["scaleUp"], full["scaleDown"]
+    defaulted = set_hpa_behavior_defaults(behavior or FrozenMap())
+    return defaulted["scaleUp"], defaulted["scaleDown"]
 
 
 def _stabilization_window(rules: Any) -> int:
     return int(rules.get("stabilizationWindowSeconds", SCALE_DOWN_WINDOW_SECONDS))
 
 
-def _events_since(events: tuple[TimestampedCount, ...], then: int) -> tuple[TimestampedCount, ...]:
-    return tuple((count, at) for count, at in events if at > then)
+def _events_since(
+    events: tuple[TimestampedCount, ...], cutoff: int
+) -> tuple[TimestampedCount, ...]:
+    return tuple((count, timestamp) for count, timestamp in events if timestamp > cutoff)
 
 
 def stabilize_recommendation(
@@ -57,7 +59,8 @@ def stabilize_recommendation(
     Scale up no further than the lowest recent recommendation, and down no further than the highest.
     Without a ``behavior``, return the highest recent recommendation.
     """
-    up, down = (
+    # The recommendations within the scale-up and the scale-down window, with the new one.
+    up_window, down_window = (
         (
             wanted,
             *(
@@ -69,7 +72,11 @@ def stabilize_recommendation(
         )
         for rules in _scaling_rules(behavior)
     )
-    return max(down) if behavior is None else min(max(current, min(up)), max(down))
+    return (
+        max(down_window)
+        if behavior is None
+        else min(max(current, min(up_window)), max(down_window))
+    )
 
 
 def _max_replica_change(

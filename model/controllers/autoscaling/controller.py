@@ -149,8 +149,9 @@ def _update_status(
     status: HorizontalPodAutoscalerStatus,
     conditions: ConditionUpdates,
 ) -> Program[Effect, Any, Reconciled]:
-    """Set the conditions and write the status if it changed. The next sync repeats a failed
-    write.
+    """Set the conditions, and write the status if it changed.
+
+    The next sync repeats a failed write.
     """
     by_type = {each.type: each for each in status.conditions}
     for type, (value, reason, message) in conditions.items():
@@ -228,7 +229,7 @@ def _has_shared_target(view: View, hpa: HorizontalPodAutoscaler) -> bool:
 
 
 def _evaluate_metric(
-    hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: ReplicaCalculatorInput
+    hpa: HorizontalPodAutoscaler, target: Any, metric: Any, inputs: ReplicaCalculatorInput
 ) -> MetricResult:
     """Evaluate one metric."""
     type = metric.get("type", "") if isinstance(metric, Mapping) else ""
@@ -238,9 +239,9 @@ def _evaluate_metric(
             error=f"unknown metric source type {type!r}", reason="InvalidMetricSourceType"
         )
     reason = f"FailedGet{type}Metric"
-    resource, goal = string_field(source, "name"), nested_object(source, "target")
-    name, pods = resource or string_field(nested_object(source, "metric"), "name"), measured.pods
-    measured = evolve(measured, usage=usage_by_pod(target, pods, name), resource=resource)
+    resource, metric_target = string_field(source, "name"), nested_object(source, "target")
+    name, pods = resource or string_field(nested_object(source, "metric"), "name"), inputs.pods
+    inputs = evolve(inputs, usage=usage_by_pod(target, pods, name), resource=resource)
     proposal: ReplicaProposal | str
     if type in ("Object", "External"):
         described = hpa if type == "External" else _described_object(target, source)
@@ -249,45 +250,50 @@ def _evaluate_metric(
             if described is None
             else annotated_metric_value(described, LOAD_ANNOTATION_PREFIX, name)
         )
-        proposal = _object_metric_proposal(measured, target, amount, goal)
-    elif goal.get("averageUtilization") is not None:
+        proposal = _object_metric_proposal(inputs, target, amount, metric_target)
+    elif metric_target.get("averageUtilization") is not None:
         requests = resource_requests_by_pod(pods, name, string_field(source, "container"))
         proposal = f"missing request for {name}"
         if requests is not None:
-            proposal = replicas_for_utilization(measured, requests, goal["averageUtilization"])
+            proposal = replicas_for_utilization(
+                inputs, requests, metric_target["averageUtilization"]
+            )
     else:
-        average = _parse_milli_value(goal.get("averageValue"))
+        average = _parse_milli_value(metric_target.get("averageValue"))
         proposal = "neither an average utilization target nor an average value target was set"
         if average:
-            proposal = replicas_for_average_value(measured, average)
+            proposal = replicas_for_average_value(inputs, average)
     if isinstance(proposal, str):
         return MetricResult(error=f"failed to get {name}: {proposal}", reason=reason)
-    return MetricResult(proposal, _metric_status(type, source, proposal, goal))
+    return MetricResult(proposal, _metric_status(type, source, proposal, metric_target))
 
 
 def _described_object(target: Any, source: UntypedFields) -> Any:
     """Return the metric's ``describedObject`` if it is the scale target; others are unsupported."""
-    named = nested_object(source, "describedObject")
-    is_target = (named.get("kind"), named.get("name")) == (target.kind, target.metadata.name)
+    reference = nested_object(source, "describedObject")
+    is_target = (reference.get("kind"), reference.get("name")) == (
+        target.kind,
+        target.metadata.name,
+    )
     return target if is_target else None
 
 
 def _object_metric_proposal(
-    measured: ReplicaCalculatorInput, target: Any, amount: int | None, goal: UntypedFields
+    inputs: ReplicaCalculatorInput, target: Any, amount: int | None, metric_target: UntypedFields
 ) -> ReplicaProposal | str:
     if amount is None:
         return "no metrics returned"
     total, average = (
-        _parse_milli_value(goal.get("value")),
-        _parse_milli_value(goal.get("averageValue")),
+        _parse_milli_value(metric_target.get("value")),
+        _parse_milli_value(metric_target.get("averageValue")),
     )
     if average:
         return replicas_for_object_average(
-            measured, target.status.replicas or measured.current, amount, average
+            inputs, target.status.replicas or inputs.current, amount, average
         )
     if not total:
         return "neither a value target nor an average value target was set"
-    return replicas_for_object_metric(measured, amount, total)
+    return replicas_for_object_metric(inputs, amount, total)
 
 
 def _parse_milli_value(quantity: Any) -> int | None:
@@ -299,13 +305,16 @@ def _parse_milli_value(quantity: Any) -> int | None:
 
 
 def _metric_status(
-    type: str, source: Mapping[str, Any], read: ReplicaProposal, goal: Mapping[str, Any]
+    type: str,
+    source: Mapping[str, Any],
+    proposal: ReplicaProposal,
+    metric_target: Mapping[str, Any],
 ) -> FrozenMap[str, Any]:
     """Return the observed value of a metric as MetricStatus JSON."""
-    key = "value" if goal.get("value") is not None else "averageValue"
-    current: dict[str, Any] = {key: format_cpu(read.usage)}
-    if read.percent is not None:
-        current["averageUtilization"] = read.percent
+    key = "value" if metric_target.get("value") is not None else "averageValue"
+    current: dict[str, Any] = {key: format_cpu(proposal.usage)}
+    if proposal.percent is not None:
+        current["averageUtilization"] = proposal.percent
     kept = {name: value for name, value in source.items() if name != "target"}
     source_status = FrozenMap({**kept, "current": FrozenMap(current)})
     return FrozenMap({"type": type, f"{type[:1].lower()}{type[1:]}": source_status})

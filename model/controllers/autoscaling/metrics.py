@@ -42,10 +42,14 @@ def usage_by_pod(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mappin
     serving = {pod.metadata.name for pod in pods if pod.status.ready and not is_deleting(pod)}
     usage: dict[str, int] = {}
     for pod in pods:
-        name, own = pod.metadata.name, annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric)
-        if own is not None:
-            usage[name] = own
+        name, pod_usage = (
+            pod.metadata.name,
+            annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric),
+        )
+        if pod_usage is not None:
+            usage[name] = pod_usage
         elif load is not None and pod.status.phase == "Running":
+            # An even share of the load, rounded up.
             usage[name] = -(-load // len(serving)) if name in serving else 0
     return usage
 
@@ -58,6 +62,7 @@ def resource_requests_by_pod(
     Sidecars count, and a pod-level request replaces those of the containers. ``container``
     restricts the sum to one container; "" means all.
     """
+    # CPU requests are already in milli-units.
     unit = 1 if resource == "cpu" else 1000
     totals = {}
     for pod in pods:

@@ -67,33 +67,33 @@ class ReplicaCalculatorInput:
     as_of_1_20: bool
 
 
-def _group_pods(measured: ReplicaCalculatorInput) -> tuple[dict[str, int], list[str], list[str]]:
+def _group_pods(inputs: ReplicaCalculatorInput) -> tuple[dict[str, int], list[str], list[str]]:
     """Return the usage of the pods that count, the unready pods, and the pods without metrics."""
     counted, unready, missing = {}, [], []
-    for pod in measured.pods:
+    for pod in inputs.pods:
         name = pod.metadata.name
         if is_deleting(pod) or pod.status.phase == "Failed":
             continue
         if pod.status.phase == "Pending":
             unready.append(name)
-        elif name not in measured.usage:
+        elif name not in inputs.usage:
             missing.append(name)
-        elif measured.resource == "cpu" and _is_cpu_initializing(pod, measured.now):
+        elif inputs.resource == "cpu" and _is_cpu_initializing(pod, inputs.now):
             unready.append(name)
         else:
-            counted[name] = measured.usage[name]
+            counted[name] = inputs.usage[name]
     return counted, unready, missing
 
 
 def _is_cpu_initializing(pod: Pod, now: int) -> bool:
     """Return whether the pod's CPU usage still reflects only its startup."""
-    ready, began = condition(pod.status.conditions, READY), pod.status.start_time
-    if ready is None or began is None:
+    ready, start_time = condition(pod.status.conditions, READY), pod.status.start_time
+    if ready is None or start_time is None:
         return True
-    since = ready.last_transition_time or began
-    if began + CPU_INITIALIZATION_PERIOD > now:
-        return ready.status == "False" or now < since + CPU_SAMPLE_WINDOW
-    return ready.status == "False" and began + INITIAL_READINESS_DELAY > since
+    ready_changed = ready.last_transition_time or start_time
+    if start_time + CPU_INITIALIZATION_PERIOD > now:
+        return ready.status == "False" or now < ready_changed + CPU_SAMPLE_WINDOW
+    return ready.status == "False" and start_time + INITIAL_READINESS_DELAY > ready_changed
 
 
 def replicas_for_utilization(
@@ -132,38 +132,37 @@ def _average_usage(usage: Mapping[str, int]) -> int:
 
 
 def _replicas_for_usage_ratio(
-    measured: ReplicaCalculatorInput,
+    inputs: ReplicaCalculatorInput,
     ratio: Callable[[Mapping[str, int]], float],
-    guess: Mapping[str, int],
+    assumed_usage: Mapping[str, int],
     *,
     may_turn: bool,
 ) -> int:
     """Return the replica count, allowing for unready pods and missing metrics.
 
-    ``ratio`` computes usage divided by target. ``guess`` is the usage assumed for pods without a
-    metric on a scale-down. ``may_turn`` allows low usage to add pods, and high usage to remove
-    them.
+    ``ratio`` computes usage divided by target. ``assumed_usage`` is the usage assumed for pods
+    without a metric on a scale-down. ``may_turn`` allows low usage to add pods, and high usage
+    to remove them.
     """
-    counted, unready, missing = _group_pods(measured)
+    counted, unready, missing = _group_pods(inputs)
     measured_ratio = ratio(counted)
     if measured_ratio > 1.0:
-        guessed = dict.fromkeys((*missing, *unready), 0)
+        assumed = dict.fromkeys((*missing, *unready), 0)
     elif measured_ratio < 1.0:
-        guessed = {name: guess[name] for name in missing}
+        assumed = {name: assumed_usage[name] for name in missing}
     else:
-        guessed = dict.fromkeys(missing if may_turn else (), 0)
-    adjusted_ratio = ratio(counted | guessed)
+        assumed = dict.fromkeys(missing if may_turn else (), 0)
+    adjusted_ratio = ratio(counted | assumed)
     if (
-        _is_within_tolerance(measured, adjusted_ratio)
+        _is_within_tolerance(inputs, adjusted_ratio)
+        # The assumed values would reverse the scaling direction.
         or (measured_ratio - 1.0) * (adjusted_ratio - 1.0) < 0
     ):
-        return measured.current
-    replicas = ceil(adjusted_ratio * len(counted | guessed))
-    if may_turn or not guessed:
+        return inputs.current
+    replicas = ceil(adjusted_ratio * len(counted | assumed))
+    if may_turn or not assumed:
         return replicas
-    return (
-        min(replicas, measured.current) if adjusted_ratio < 1.0 else max(replicas, measured.current)
-    )
+    return min(replicas, inputs.current) if adjusted_ratio < 1.0 else max(replicas, inputs.current)
 
 
 def _is_within_tolerance(measured: ReplicaCalculatorInput, ratio: float) -> bool:

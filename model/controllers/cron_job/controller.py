@@ -136,14 +136,14 @@ def _earliest_schedule_time(cron: CronJob, now: int) -> int:
 
 
 def _update_status(
-    view: View, cron: CronJob, status: CronJobStatus, again: int | None, note: str
+    view: View, cron: CronJob, status: CronJobStatus, requeue_after: int | None, note: str
 ) -> Program[Effect, Any, Reconciled]:
-    """Write the status if it changed, and requeue after ``again`` seconds."""
+    """Write the status if it changed, and requeue after ``requeue_after`` seconds."""
     if status != cron.status:
         response: Response = yield view.update_status(evolve(cron, status=status))
         if is_error_except_not_found(response):
             return requeue_after_error(response)
-    return Reconciled(again, note)
+    return Reconciled(requeue_after, note)
 
 
 def _sync_active_jobs(

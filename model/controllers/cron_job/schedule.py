@@ -29,6 +29,8 @@ SCHEDULE_MACROS = {
 }
 
 _WILDCARD_RE = re.compile(r"[*?][^/]*(/\+?0*1)?")
+"""A field that matches every value: ``*`` or ``?``, with no step or a step of 1."""
+
 _DURATION_UNITS = {
     "ns": 1e-9,
     "us": 1e-6,
@@ -67,25 +69,26 @@ class Schedule:
         """Return the first activation time after ``seconds``, or None if there is none."""
         if self.every:
             return seconds + self.every
-        at, last = seconds // 60 * 60 + 60, seconds + MAX_SEARCH_SECONDS
-        while at <= last:
-            local = zone.local(at)
-            if not self._is_day(local):
-                at = _next_boundary_time(at, local, SECONDS_PER_DAY, zone)
+        time, horizon = seconds // 60 * 60 + 60, seconds + MAX_SEARCH_SECONDS
+        while time <= horizon:
+            local = zone.local(time)
+            if not self._matches_day(local):
+                time = _next_boundary_time(time, local, SECONDS_PER_DAY, zone)
             elif local // 3600 % 24 not in self.hours:
-                at = _next_boundary_time(at, local, 3600, zone)
+                time = _next_boundary_time(time, local, 3600, zone)
             elif local // 60 % 60 not in self.minutes:
-                at += 60
+                time += 60
             else:
-                return at
+                return time
         return None
 
-    def _is_day(self, local: int) -> bool:
+    def _matches_day(self, local: int) -> bool:
+        # Characters 5 to 9 of an RFC 3339 time are MM-DD.
         month, day = (int(part) for part in format_time(local)[5:10].split("-"))
         if month not in self.months:
             return False
-        fits = day in self.days, weekday(local) in self.weekdays
-        return all(fits) if self.any_day else any(fits)
+        day_matches = day in self.days, weekday(local) in self.weekdays
+        return all(day_matches) if self.any_day else any(day_matches)
 
     def next(self, since: int, now: int, zone: TimeZone) -> int | None:
         """Return the next activation time after ``now``. ``every`` counts from ``since``."""
@@ -103,18 +106,18 @@ class Schedule:
         return max(self._between(after, until, zone), default=None)
 
     def _between(self, after: int, until: int, zone: TimeZone) -> Iterator[int]:
-        at = self.after(after, zone)
-        while at is not None and at <= until:
-            yield at
-            at = self.after(at, zone)
+        time = self.after(after, zone)
+        while time is not None and time <= until:
+            yield time
+            time = self.after(time, zone)
 
 
-def _next_boundary_time(at: int, local: int, unit: int, zone: TimeZone) -> int:
+def _next_boundary_time(time: int, local: int, unit: int, zone: TimeZone) -> int:
     """Return the Unix time at which the next local day or hour begins, allowing for DST."""
-    begins = (local // unit + 1) * unit
-    then = at + begins - local
-    sooner = begins - zone.ahead(then)
-    return sooner if at < sooner < then else then
+    local_boundary = (local // unit + 1) * unit
+    at_same_offset = time + local_boundary - local
+    at_new_offset = local_boundary - zone.ahead(at_same_offset)
+    return at_new_offset if time < at_new_offset < at_same_offset else at_same_offset
 
 
 @cache
@@ -134,17 +137,19 @@ def parse_schedule(text: str) -> Schedule:
     return Schedule(minutes, hours, days, months, weekdays, any_day)
 
 
-def _expand_cron_field(text: str, least: int, most: int, words: dict[str, int]) -> frozenset[int]:
+def _expand_cron_field(
+    text: str, minimum: int, maximum: int, names: dict[str, int]
+) -> frozenset[int]:
     """Expand one cron field, such as ``*/15``, ``1-5``, ``mon,wed`` or ``10/5``."""
     values: set[int] = set()
     for part in filter(None, text.split(",")):
-        inside, slash, step = part.partition("/")
-        if inside[0] in "*?":
-            first, last = least, most
+        span, slash, step = part.partition("/")
+        if span[0] in "*?":
+            first, last = minimum, maximum
         else:
-            ends = [int(words.get(end.lower(), end)) for end in inside.split("-")]
-            first, last = ends[0], ends[-1]
-            if slash and len(ends) == 1:
-                last = most
+            bounds = [int(names.get(end.lower(), end)) for end in span.split("-")]
+            first, last = bounds[0], bounds[-1]
+            if slash and len(bounds) == 1:
+                last = maximum
         values.update(range(first, last + 1, int(step) if slash else 1))
     return frozenset(values)

@@ -18,7 +18,14 @@ SECONDS_PER_DAY = 86400
 _POSIX_TZ_RE = re.compile(
     r"(?:<[^>]+>|[A-Za-z]+)([-+\d:]+)(?:(?:<[^>]+>|[A-Za-z]+)([-+\d:]*),(.+),(.+))?\Z"
 )
+"""A POSIX TZ rule, such as ``CET-1CEST,M3.5.0,M10.5.0/3``.
+
+The groups are the standard offset, the daylight saving offset, and the start and end of daylight
+saving time.
+"""
+
 _DST_TRANSITION_RE = re.compile(r"M(\d+)\.(\d)\.(\d)(?:/([-+\d:]+))?\Z")
+"""A transition such as ``M10.5.0/3``: the month, week, weekday and time of day."""
 
 
 @frozen
@@ -59,6 +66,7 @@ class TimeZone:
         ends = _dst_transition_time(year, self.changes[1]) - self.summer
         if begins < ends:
             return self.summer if begins <= seconds < ends else self.standard
+        # In the southern hemisphere, daylight saving time spans the new year.
         return self.standard if ends <= seconds < begins else self.summer
 
     def local(self, seconds: int) -> int:
@@ -76,33 +84,35 @@ def load_time_zone(name: str | None) -> TimeZone | None:
 
 @cache
 def _tz_rules_by_name() -> dict[str, str]:
-    found, rule = {}, ""
+    rules, rule = {}, ""
     for line in ZONES.split("\n"):
         names = line.split()
+        # A line starts with a rule, followed by zone names; an indented line has more names.
         if names and not line.startswith(" "):
             rule, *names = names
-        found.update(dict.fromkeys(names, rule))
-    return found
+        rules.update(dict.fromkeys(names, rule))
+    return rules
 
 
 @cache
 def _parse_posix_tz(rule: str) -> TimeZone:
-    found = _POSIX_TZ_RE.match(rule)
-    assert found is not None, f"{rule} is not a valid POSIX TZ rule"
-    standard = -_parse_offset(found[1])
-    if found[3] is None:
+    groups = _POSIX_TZ_RE.match(rule)
+    assert groups is not None, f"{rule} is not a valid POSIX TZ rule"
+    # POSIX offsets are positive west of Greenwich, the opposite of UTC offsets.
+    standard = -_parse_offset(groups[1])
+    if groups[3] is None:
         return TimeZone(standard)
-    summer = -_parse_offset(found[2]) if found[2] else standard + 3600
+    summer = -_parse_offset(groups[2]) if groups[2] else standard + 3600
     return TimeZone(
-        standard, summer, (_parse_dst_transition(found[3]), _parse_dst_transition(found[4]))
+        standard, summer, (_parse_dst_transition(groups[3]), _parse_dst_transition(groups[4]))
     )
 
 
 def _parse_dst_transition(text: str) -> DstTransition:
-    found = _DST_TRANSITION_RE.match(text)
-    assert found is not None, f"{text} is not a valid date in a POSIX TZ rule"
+    groups = _DST_TRANSITION_RE.match(text)
+    assert groups is not None, f"{text} is not a valid date in a POSIX TZ rule"
     return DstTransition(
-        int(found[1]), int(found[2]), int(found[3]), _parse_offset(found[4] or "2")
+        int(groups[1]), int(groups[2]), int(groups[3]), _parse_offset(groups[4] or "2")
     )
 
 
@@ -119,6 +129,7 @@ def _dst_transition_time(year: str, change: DstTransition) -> int:
     first = parse_time(f"{year}-{change.month:02}-01T00:00:00Z")
     assert first is not None
     days = (change.weekday - weekday(first)) % 7 + 7 * (change.week - 1)
+    # Week 5 means the last one, so step back if that overshoots the month.
     while format_time(first + days * SECONDS_PER_DAY)[5:7] != f"{change.month:02}":
         days -= 7
     return first + days * SECONDS_PER_DAY + change.at

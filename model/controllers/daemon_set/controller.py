@@ -169,8 +169,8 @@ def _pods_with_availability_timer(pods: PodsByNode, min_ready_seconds: int) -> I
     """Yield the pods whose availability triggers a sync.
 
     A status update sets a timer for each node's oldest pod. A surge pod has only that of
-    ``updatePod``, which the work queue drops if an earlier one is pending (anomaly D20). These
-    timers have a second to spare.
+    ``updatePod``, which the work queue drops if an earlier one is pending; its node then keeps the
+    old pod (anomaly D20). These timers have a second to spare.
     """
     yield from (here[0] for here in pods.values())
     ready = (pod for here in pods.values() for pod in here if pod.status.ready)
@@ -189,7 +189,7 @@ def _expectations_satisfied(owner: DaemonSet, now: int) -> Program[Effect, Any, 
 
 
 def _has_missed_pods(
-    view: View, owner: DaemonSet, versions: RevisionHistory
+    view: View, owner: DaemonSet, history: RevisionHistory
 ) -> Program[Effect, Any, bool]:
     """Return whether a new pod of the owner reached the cache while a revision was being written.
 
@@ -198,7 +198,7 @@ def _has_missed_pods(
     """
     owned = view.managed_by(ControllerRevision, owner.metadata.uid)
     cached = (*owned, *adoptable_orphans(view, owner, owner.spec.selector, ControllerRevision))
-    if sorted(cached, key=key_of) == sorted(versions.every, key=key_of):
+    if sorted(cached, key=key_of) == sorted(history.every, key=key_of):
         return False  # no request has been sent
     current: View = yield Look()
     pods = [
@@ -252,6 +252,7 @@ def _update_expectations(memory: DaemonSetMemory, event: WatchEvent) -> DaemonSe
     memory = update_expectations(memory, event)
     if event.kind == DaemonSet.kind and event.type == "DELETED":
         uid = event.obj.metadata.uid
+        # "!" is the character after the space, so this range is all backoff keys of the UID.
         for key, _ in tuple(memory.items_between(f"{uid} ", f"{uid}!")):
             memory = memory.discard(key)
     return memory

@@ -100,5 +100,5 @@ def _with_node_name_affinity(node: str, affinity: Affinity) -> Affinity:
     """Return the affinity with its required node terms replaced by one that selects ``node``."""
     fields = (Requirement(_NODE_NAME_FIELD, "In", (node,)),)
     selector = NodeSelector((NodeSelectorTerm(match_fields=fields),))
-    nodes = evolve(affinity.node_affinity or NodeAffinity(), required=selector)
-    return evolve(affinity, node_affinity=nodes)
+    node_affinity = evolve(affinity.node_affinity or NodeAffinity(), required=selector)
+    return evolve(affinity, node_affinity=node_affinity)

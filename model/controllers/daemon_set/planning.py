@@ -3,6 +3,8 @@
 Models ``podsShouldBeOnNode`` and ``rollingUpdate`` (pkg/controller/daemon) as pure functions of the
 cached state. Of several pods on a node, the oldest is kept. A rolling update replaces unavailable
 pods regardless of its limits, because that cannot reduce availability.
+
+Throughout, ``owner`` is the DaemonSet and ``hashed`` is the hash of its current revision.
 """
 
 from __future__ import annotations
@@ -85,8 +87,9 @@ def plan_pod_placement(
 def surplus_pods_on_node(
     owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int
 ) -> Sequence[Pod]:
-    """Return a node's surplus pods under maxSurge. A ready old pod waits until the new is
-    available.
+    """Return a node's surplus pods under maxSurge.
+
+    A ready old pod is kept until the new one is available.
     """
     new, old = split_by_revision(running, hashed)
     gone = [*new[1:], *old[1:]]
@@ -153,8 +156,9 @@ _NewAndOldPodsByNode = Mapping[str, tuple[list[Pod], list[Pod]]]
 def _plan_update_without_surge(
     new_and_old: _NewAndOldPodsByNode, is_up: Callable[[Pod], bool], max_unavailable: int
 ) -> SyncPlan:
-    """Plan to delete old pods, leaving at most ``max_unavailable`` nodes without an available
-    pod.
+    """Plan to delete old pods, within the limit of ``max_unavailable``.
+
+    That is the number of nodes that may be left without an available pod.
     """
     unavailable = 0
     old_unavailable: list[Pod] = []
@@ -176,28 +180,29 @@ def _plan_update_without_surge(
 
 def _plan_update_with_surge(
     new_and_old: _NewAndOldPodsByNode,
-    wanted: Sequence[str],
-    unwanted: set[str],
-    is_up: Callable[[Pod], bool],
+    eligible: Sequence[str],
+    ineligible: set[str],
+    is_pod_available: Callable[[Pod], bool],
     max_surge: int,
 ) -> SyncPlan:
-    """Plan surge pods on up to ``max_surge`` nodes; :func:`surplus_pods_on_node` removes the old.
+    """Plan new pods beside old ones on up to ``max_surge`` nodes.
 
-    Old pods on ``unwanted`` nodes are deleted if they are unavailable, or if there are more
-    available pods than ``wanted`` nodes.
+    :func:`surplus_pods_on_node` removes the old pods later. Old pods on ``ineligible`` nodes are
+    deleted if they are unavailable, or if there are more available pods than ``eligible`` nodes.
     """
-    surging, spare = 0, -len(wanted)
+    # The second count ends as the nodes with an available pod, minus the eligible nodes.
+    surging, excess_available = 0, -len(eligible)
     old_unavailable: list[str] = []
     candidates: list[str] = []
-    stranded: list[Pod] = []
+    on_ineligible: list[Pod] = []
     for name, (new, old) in new_and_old.items():
-        spare += any(map(is_up, old or new))
+        excess_available += any(map(is_pod_available, old or new))
         if len(new) + len(old) > 1:
             surging += 1
-        elif name in unwanted:
-            stranded.extend(old)
-        elif old and name in wanted:
-            (candidates if is_up(old[0]) else old_unavailable).append(name)
-    needed = [pod for pod in stranded if is_up(pod)][max(0, spare) :]
-    gone = tuple(pod for pod in stranded if pod not in needed)
-    return SyncPlan((*old_unavailable, *candidates[: max(0, max_surge - surging)]), gone)
+        elif name in ineligible:
+            on_ineligible.extend(old)
+        elif old and name in eligible:
+            (candidates if is_pod_available(old[0]) else old_unavailable).append(name)
+    needed = [pod for pod in on_ineligible if is_pod_available(pod)][max(0, excess_available) :]
+    to_delete = tuple(pod for pod in on_ineligible if pod not in needed)
+    return SyncPlan((*old_unavailable, *candidates[: max(0, max_surge - surging)]), to_delete)

@@ -26,21 +26,21 @@ def compute_daemon_set_status(
     now: int,
 ) -> DaemonSetStatus:
     """Compute the status from the pods; ``hashed`` is the hash of the desired revision."""
-    wanted = {
+    eligible = {
         str(node.metadata.name) for node in nodes if node_should_run_daemon_pod(owner, node)[0]
     }
-    known = {str(node.metadata.name) for node in nodes}
-    counted = [here[0] for name, here in pods.items() if name in wanted]
+    node_names = {str(node.metadata.name) for node in nodes}
+    counted = [node_pods[0] for name, node_pods in pods.items() if name in eligible]
     seconds = owner.spec.min_ready_seconds
     available = sum(is_available(pod, seconds, now) for pod in counted)
     return evolve(
         owner.status,
-        desired_number_scheduled=len(wanted),
+        desired_number_scheduled=len(eligible),
         current_number_scheduled=len(counted),
-        number_misscheduled=sum(name in known and name not in wanted for name in pods),
+        number_misscheduled=sum(name in node_names and name not in eligible for name in pods),
         number_ready=sum(pod.status.ready for pod in counted),
         number_available=available,
-        number_unavailable=len(wanted) - available,
+        number_unavailable=len(eligible) - available,
         updated_number_scheduled=sum(
             pod.metadata.labels.get(REVISION_HASH_LABEL) == hashed for pod in counted
         ),

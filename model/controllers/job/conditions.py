@@ -43,8 +43,8 @@ def is_job_finished(job: Job) -> bool:
 def job_outcome_condition(job: Job, of: JobPodCounts, now: int) -> Condition | None:
     """Return the interim condition that decides the Job's outcome, or None if undecided.
 
-    The completion count is checked later, by :func:`completions_met_condition`, once the number of
-    active pods is known.
+    ``of`` has the counts of the Job's pods. The completion count is checked later, by
+    :func:`completions_met_condition`, once the number of active pods is known.
     """
     for interim in TERMINAL_CONDITION_FOR:
         if is_condition_true(job, interim):
@@ -52,27 +52,27 @@ def job_outcome_condition(job: Job, of: JobPodCounts, now: int) -> Condition | N
     failure = _failure_reason(job, of, now)
     if failure is not None:
         return Condition(FAILURE_TARGET, "True", now, *failure)
-    met = _match_success_policy(job, of)
-    return None if met is None else Condition(SUCCESS_CRITERIA_MET, "True", now, *met)
+    success = _match_success_policy(job, of)
+    return None if success is None else Condition(SUCCESS_CRITERIA_MET, "True", now, *success)
 
 
-def _failure_reason(job: Job, pod_tally: JobPodCounts, now: int) -> tuple[str, str] | None:
+def _failure_reason(job: Job, counts: JobPodCounts, now: int) -> tuple[str, str] | None:
     """Return (reason, message) if the Job has failed, otherwise None."""
     spec = job.spec
-    for pod in pod_tally.pods:
+    for pod in counts.pods:
         rule = match_pod_failure_policy(job, pod) if is_pod_failed(job, pod) else None
         if rule is not None and rule.action == "FailJob":
             return "PodFailurePolicy", rule.message
-    if past_backoff_limit(job, pod_tally):
+    if past_backoff_limit(job, counts):
         return BACKOFF_LIMIT_EXCEEDED
     if past_active_deadline(job, now):
         return DEADLINE_EXCEEDED
-    failed = pod_tally.failed_indexes
+    failed = counts.failed_indexes
     if failed:
         if spec.max_failed_indexes is not None and len(failed) > spec.max_failed_indexes:
             message = "Job has exceeded the specified maximal number of failed indexes"
             return "MaxFailedIndexesExceeded", message
-        if len(failed) + len(pod_tally.succeeded_indexes) >= len(all_completion_indexes(job)):
+        if len(failed) + len(counts.succeeded_indexes) >= len(all_completion_indexes(job)):
             return "FailedIndexes", "Job has failed indexes"
     return None
 
@@ -95,19 +95,19 @@ def seconds_to_active_deadline(job: Job, now: int) -> int | None:
     return max(0, since + deadline - now)
 
 
-def _match_success_policy(job: Job, pod_tally: JobPodCounts) -> tuple[str, str] | None:
+def _match_success_policy(job: Job, counts: JobPodCounts) -> tuple[str, str] | None:
     policy = job.spec.success_policy
     if policy is None:
         return None
-    for number, rule in enumerate(policy.rules):
+    for index, rule in enumerate(policy.rules):
         indexes: Sequence[int] = all_completion_indexes(job)
         if rule.succeeded_indexes is not None:
             indexes = parse_indexes(rule.succeeded_indexes, len(indexes))
         if not indexes:  # the Job was scaled down below them
             continue
         required = len(indexes) if rule.succeeded_count is None else rule.succeeded_count
-        if len(set(pod_tally.succeeded_indexes).intersection(indexes)) >= required:
-            return "SuccessPolicy", f"Matched rules at index {number}"
+        if len(set(counts.succeeded_indexes).intersection(indexes)) >= required:
+            return "SuccessPolicy", f"Matched rules at index {index}"
     return None
 
 

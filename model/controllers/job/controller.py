@@ -217,26 +217,24 @@ def _has_replaced_job(view: View, pod: Pod) -> bool:
 
 
 def _manage_job(
-    view: View, job: Job, pod_tally: JobPodCounts, known: JobMemory
+    view: View, job: Job, counts: JobPodCounts, job_memory: JobMemory
 ) -> Program[Effect, Any, ManageJobResult]:
     """Delete surplus pods or create missing ones, and determine the Job's outcome."""
     now = view.now
-    result = ManageJobResult(
-        len(pod_tally.active), pod_tally.ready, pod_tally.terminating, decided=False
-    )
-    expectations_met = satisfied_expectations(known, now)
-    outcome = job_outcome_condition(job, pod_tally, now)
+    result = ManageJobResult(len(counts.active), counts.ready, counts.terminating, decided=False)
+    expectations_met = satisfied_expectations(job_memory, now)
+    outcome = job_outcome_condition(job, counts, now)
     if outcome is not None:
-        failed = yield from delete_active_pods(job, pod_tally, now)
-        if failed is not None:
-            return evolve(result, failed=failed)
-        terminating = pod_tally.terminating + len(pod_tally.active)
+        error = yield from delete_active_pods(job, counts, now)
+        if error is not None:
+            return evolve(result, failed=error)
+        terminating = counts.terminating + len(counts.active)
         return ManageJobResult(
             0, 0, terminating, outcome if expectations_met else None, decided=False
         )
     if expectations_met and not is_deleting(job):
-        result = yield from _scale_job_pods(view, job, pod_tally, known)
-    return evolve(result, over=completions_met_condition(job, pod_tally, result.active, now))
+        result = yield from _scale_job_pods(view, job, counts, job_memory)
+    return evolve(result, over=completions_met_condition(job, counts, result.active, now))
 
 
 def _scale_job_pods(
@@ -272,9 +270,9 @@ def _scale_job_pods(
     return evolve(unchanged, active=active + (len(pods) if failed is None else 0), failed=failed)
 
 
-def _index_backoff_remaining(pod_tally: JobPodCounts, index: int, now: int) -> int:
+def _index_backoff_remaining(counts: JobPodCounts, index: int, now: int) -> int:
     """Return the seconds of backoff left before a pod of this index can be recreated."""
-    failed_pod = pod_tally.replaced.get(index)
+    failed_pod = counts.replaced.get(index)
     return (
         0
         if failed_pod is None
@@ -334,7 +332,10 @@ def _track_finished_pods(
 def pending_finalizer_removals(
     let_go: tuple[str, ...], leaving: tuple[str, ...]
 ) -> tuple[str, ...]:
-    """Return the UIDs of pods whose finalizer is removed, although the cache still shows it."""
+    """Return the UIDs of pods whose finalizer is removed, although the cache still shows it.
+
+    ``let_go`` are those from earlier syncs, and ``leaving`` those from this one.
+    """
     return (*let_go, *leaving)
 
 
@@ -374,7 +375,7 @@ def _with_pod_counts(job: Job, managed: ManageJobResult, now: int) -> JobStatus:
 def _add_uncounted_pods(
     job: Job, status: JobStatus, pod_tally: JobPodCounts, leaving: list[Pod], over: Condition | None
 ) -> JobStatus:
-    """Return the status with the ``leaving`` pods added to ``uncountedTerminatedPods``."""
+    """Return the status with the pods ``leaving`` added to ``uncountedTerminatedPods``."""
     uncounted = get_uncounted_pods(status)
     succeeded, failed = list(uncounted.succeeded), list(uncounted.failed)
     indexed, job_failed = (
@@ -418,9 +419,10 @@ def _flush_uncounted_pods(status: JobStatus, tracked: tuple[str, ...] | set[str]
 
 
 def _is_pod_of_finished_job(view: View, event: WatchEvent) -> bool:
-    """Return whether the event shows a tracked pod of a Job that has finished (anomaly T21).
+    """Return whether the event shows a tracked pod of a Job that has finished.
 
-    ``syncJob`` skips that Job, and only ``deletePod`` passes such a pod to the cleanup.
+    ``syncJob`` skips that Job, and only ``deletePod`` passes such a pod to the cleanup, so the pod
+    keeps its tracking finalizer (anomaly T21).
     """
     pod, old = event.obj, event.old or event.obj
     if (

@@ -41,9 +41,7 @@ def is_pod_failed(job: Job, pod: Pod) -> bool:
 
 @frozen
 class FailurePolicyMatch:
-    """A matching pod failure policy rule: its ``action``, and a ``message`` explaining the
-    match.
-    """
+    """A matching pod failure policy rule: its ``action``, and a ``message`` that says why."""
 
     action: str
     message: str
@@ -52,11 +50,11 @@ class FailurePolicyMatch:
 def match_pod_failure_policy(job: Job, pod: Pod) -> FailurePolicyMatch | None:
     """Return the first pod failure policy rule that matches a failed pod, or None."""
     policy = job.spec.pod_failure_policy
-    for number, rule in enumerate(() if policy is None else policy.rules):
+    for index, rule in enumerate(() if policy is None else policy.rules):
         message = _match_failure_rule(rule, pod)
         if message is not None:
             return FailurePolicyMatch(
-                rule.action, f"{message} matching {rule.action} rule at index {number}"
+                rule.action, f"{message} matching {rule.action} rule at index {index}"
             )
     return None
 
@@ -77,13 +75,13 @@ def _match_failure_rule(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
 
 def _matching_exit_code(requirement: OnExitCodes, status: ContainerStatus) -> int | None:
     """Return a failed container's exit code if it matches the requirement, otherwise None."""
-    ended = status.state.terminated
-    if ended is None or ended.exit_code == 0:
+    terminated = status.state.terminated
+    if terminated is None or terminated.exit_code == 0:
         return None
     if requirement.container_name not in (None, status.name):
         return None
-    is_in = ended.exit_code in requirement.values
-    return ended.exit_code if is_in == (requirement.operator == "In") else None
+    is_in = terminated.exit_code in requirement.values
+    return terminated.exit_code if is_in == (requirement.operator == "In") else None
 
 
 def is_failure_counted(job: Job, pod: Pod) -> bool:
@@ -105,9 +103,13 @@ def index_failure_counts(pod: Pod) -> tuple[int, int]:
 def pod_finish_time(pod: Pod) -> int:
     """Return the best estimate of when the pod finished (``getFinishedTime``)."""
     status, metadata = pod.status, pod.metadata
-    ends = [each.state.terminated for each in status.container_statuses]
-    times = [each.finished_at for each in ends if each is not None and each.finished_at is not None]
-    if times and len(times) == len(ends):
+    terminations = [each.state.terminated for each in status.container_statuses]
+    times = [
+        each.finished_at
+        for each in terminations
+        if each is not None and each.finished_at is not None
+    ]
+    if times and len(times) == len(terminations):
         return max(times)
     if status.ready_since is not None and not status.ready:
         return status.ready_since
@@ -117,8 +119,9 @@ def pod_finish_time(pod: Pod) -> int:
 
 
 def remaining_backoff_seconds(failures: int, last: int | None, now: int) -> int:
-    """Return the seconds of backoff left after ``failures`` failures, the latest at time
-    ``last``.
+    """Return the seconds of backoff left after ``failures`` failures.
+
+    ``last`` is the time of the latest failure, or None if there is none.
     """
     if last is None:
         return 0

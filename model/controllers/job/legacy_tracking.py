@@ -53,26 +53,26 @@ def reconcile(view: View, key: str) -> Reconciling:
 def sync_job_without_finalizers(view: View, job: Job) -> Program[Effect, Any, Reconciled]:
     """Create or delete pods, and compute the status from the pods that exist."""
     uid, now = job.metadata.uid, view.now
-    known = yield from get_job_memory(uid)
-    pod_tally = count_pods_by_phase(job, view.managed_by(Pod, uid))
-    active, failed = len(pod_tally.active), pod_tally.failed
+    job_memory = yield from get_job_memory(uid)
+    counts = count_pods_by_phase(job, view.managed_by(Pod, uid))
+    active, failed = len(counts.active), counts.failed
     status = evolve(job.status, start_time=job.status.start_time or now)
-    outcome = job_failed_condition(job, pod_tally, now)
+    outcome = job_failed_condition(job, counts, now)
     error: Response | None = None
     if outcome is not None:
-        error = yield from delete_active_pods(job, pod_tally, now)
+        error = yield from delete_active_pods(job, counts, now)
         active, failed = 0, failed + active
     else:
-        if satisfied_expectations(known, now) and not is_deleting(job):
-            active, error = yield from _scale_job_pods(view, job, pod_tally)
-        outcome = _complete_condition(job, pod_tally, active, now)
-    status = evolve(status, active=active, succeeded=pod_tally.succeeded, failed=failed)
+        if satisfied_expectations(job_memory, now) and not is_deleting(job):
+            active, error = yield from _scale_job_pods(view, job, counts)
+        outcome = _complete_condition(job, counts, active, now)
+    status = evolve(status, active=active, succeeded=counts.succeeded, failed=failed)
     status = status if outcome is None else with_job_condition(status, outcome)
     if evolve(status, start_time=None) != evolve(job.status, start_time=None):
         response: Response = yield view.update_status(evolve(job, status=status))
         if not response.ok:
             return requeue_after_error(response)
-        if pod_tally.failed > job.status.failed and outcome is None:
+        if counts.failed > job.status.failed and outcome is None:
             return try_again(f'failed pod(s) detected for job key "{key_of(job)}"')
     return requeue_after_error(error) if error else Reconciled()
 
@@ -90,8 +90,8 @@ def job_failed_condition(job: Job, of: JobPodCounts, now: int) -> Condition | No
     Pod failures count against backoffLimit only when there is a new one, not yet in the status, and
     the number of active pods differs from the parallelism.
     """
-    is_new = of.failed > job.status.failed and len(of.active) != job.spec.parallelism
-    if (is_new and of.failed > job.spec.backoff_limit) or past_backoff_limit_on_failure(
+    has_new_failure = of.failed > job.status.failed and len(of.active) != job.spec.parallelism
+    if (has_new_failure and of.failed > job.spec.backoff_limit) or past_backoff_limit_on_failure(
         job, of.pods
     ):
         return Condition("Failed", "True", now, *BACKOFF_LIMIT_EXCEEDED)
@@ -103,13 +103,13 @@ def job_failed_condition(job: Job, of: JobPodCounts, now: int) -> Condition | No
 
 
 def _scale_job_pods(
-    view: View, job: Job, pod_tally: JobPodCounts
+    view: View, job: Job, counts: JobPodCounts
 ) -> Program[Effect, Any, tuple[int, Response | None]]:
     """Create or delete pods, and return (active pod count, failed response or None)."""
-    active = len(pod_tally.active)
-    if gone := pods_in_deletion_order(pod_tally.active)[: max(0, active - parallelism_of(job))]:
-        return active - len(gone), (yield from delete_surplus_pods(view, job, gone))
-    count = missing_pod_count(job, pod_tally)
+    active = len(counts.active)
+    if surplus := pods_in_deletion_order(counts.active)[: max(0, active - parallelism_of(job))]:
+        return active - len(surplus), (yield from delete_surplus_pods(view, job, surplus))
+    count = missing_pod_count(job, counts)
     if not count:
         return active, None
     pod = new_pod(job, None, None)
@@ -118,14 +118,12 @@ def _scale_job_pods(
     return active if error else active + count, error
 
 
-def _complete_condition(
-    job: Job, pod_tally: JobPodCounts, active: int, now: int
-) -> Condition | None:
+def _complete_condition(job: Job, counts: JobPodCounts, active: int, now: int) -> Condition | None:
     """Return the Complete condition if enough pods have succeeded, even if others still run."""
     if job.spec.completions is None:
-        enough = pod_tally.succeeded > 0 and active == 0
+        enough = counts.succeeded > 0 and active == 0
     else:
-        enough = pod_tally.succeeded >= job.spec.completions
+        enough = counts.succeeded >= job.spec.completions
     return Condition("Complete", "True", now) if enough else None
 
 

@@ -72,12 +72,19 @@ def drop_job_memory(uid: str) -> Program[Effect, Any, None]:
 
 def expectations_expiry_seconds(uid: str, now: int) -> Program[Effect, Any, int | None]:
     """Return the seconds until the Job's expectations expire, or None if none are pending."""
-    known = yield from get_job_memory(uid)
-    return None if satisfied_expectations(known, now) else known.since + EXPECTATIONS_TTL + 1 - now
+    job_memory = yield from get_job_memory(uid)
+    return (
+        None
+        if satisfied_expectations(job_memory, now)
+        else job_memory.since + EXPECTATIONS_TTL + 1 - now
+    )
 
 
 def update_backoff_record(known: JobMemory, of: JobPodCounts) -> JobMemory:
-    """Return the state with consecutive failures updated from the newly finished pods."""
+    """Return the state with consecutive failures updated from the newly finished pods.
+
+    ``known`` is the Job's state so far, and ``of`` has the counts of its pods.
+    """
     failures = list(map(pod_finish_time, of.new_failures))
     if of.new_successes:
         since = max(map(pod_finish_time, of.new_successes))
@@ -89,11 +96,11 @@ def update_backoff_record(known: JobMemory, of: JobPodCounts) -> JobMemory:
 
 def observe_finalizer_removal(memory: MemoryByJob, pod: Pod) -> MemoryByJob:
     """Stop overriding the cache's view of this pod's tracking finalizer."""
-    known = memory.get(controller_uid_of(pod))
-    if known is None:
+    job_memory = memory.get(controller_uid_of(pod))
+    if job_memory is None:
         return memory
-    others = tuple(uid for uid in known.let_go if uid != pod.metadata.uid)
-    return memory.set(controller_uid_of(pod), evolve(known, let_go=others))
+    others = tuple(uid for uid in job_memory.let_go if uid != pod.metadata.uid)
+    return memory.set(controller_uid_of(pod), evolve(job_memory, let_go=others))
 
 
 def update_job_expectations(memory: Any, event: WatchEvent) -> Any:

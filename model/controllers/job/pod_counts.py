@@ -117,28 +117,28 @@ def _has_succeeded(pod: Pod) -> bool:
     return pod.status.phase == "Succeeded"
 
 
-def _with_finished_indexes(job: Job, pod_tally: JobPodCounts) -> JobPodCounts:
+def _with_finished_indexes(job: Job, counts: JobPodCounts) -> JobPodCounts:
     completions = len(all_completion_indexes(job))
     recorded = parse_indexes(job.status.completed_indexes, completions)
-    new = {
+    newly_succeeded = {
         completion_index_of(job, p)
-        for p in pod_tally.pods
+        for p in counts.pods
         if _has_succeeded(p) and has_tracking_finalizer(p)
     }
-    succeeded = tuple(sorted({*recorded, *(index for index in new if index is not None)}))
-    pod_tally = evolve(pod_tally, succeeded=len(succeeded), succeeded_indexes=succeeded)
+    succeeded = tuple(
+        sorted({*recorded, *(index for index in newly_succeeded if index is not None)})
+    )
+    counts = evolve(counts, succeeded=len(succeeded), succeeded_indexes=succeeded)
     limit = job.spec.backoff_limit_per_index
     if limit is None:
-        return pod_tally
+        return counts
     failed = set(parse_indexes(job.status.failed_indexes or "", completions))
-    for pod in filter(has_tracking_finalizer, pod_tally.pods):
+    for pod in filter(has_tracking_finalizer, counts.pods):
         index = completion_index_of(job, pod)
         if index is not None and is_pod_failed(job, pod) and is_index_failed(job, pod, limit):
             failed.add(index)
-    pod_tally = evolve(pod_tally, failed_indexes=tuple(sorted(failed)))
-    return evolve(
-        pod_tally, replaced=_last_failed_pod_by_index(job, pod_tally, {*succeeded, *failed})
-    )
+    counts = evolve(counts, failed_indexes=tuple(sorted(failed)))
+    return evolve(counts, replaced=_last_failed_pod_by_index(job, counts, {*succeeded, *failed}))
 
 
 def is_index_failed(job: Job, pod: Pod, limit: int) -> bool:
@@ -150,13 +150,13 @@ def is_index_failed(job: Job, pod: Pod, limit: int) -> bool:
 
 
 def _last_failed_pod_by_index(
-    job: Job, pod_tally: JobPodCounts, done: set[int]
+    job: Job, counts: JobPodCounts, done: set[int]
 ) -> FrozenMap[int, Pod]:
     """Return the last failed pod of each index to retry; its replacement inherits its counts."""
-    excluded = {completion_index_of(job, pod) for pod in pod_tally.active} | done
-    failed = filter(has_tracking_finalizer, pod_tally.pods)
+    excluded = {completion_index_of(job, pod) for pod in counts.active} | done
+    tracked = filter(has_tracking_finalizer, counts.pods)
     last = {
-        completion_index_of(job, pod): pod for pod in sorted(failed, key=_failure_order_sort_key)
+        completion_index_of(job, pod): pod for pod in sorted(tracked, key=_failure_order_sort_key)
     }
     return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in excluded})
 

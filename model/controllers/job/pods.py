@@ -3,6 +3,8 @@
 Models ``manageJob`` and its callees (pkg/controller/job/job_controller.go). A sync either deletes
 pods or creates them. Pods are created in batches that double in size, stopping after the first
 batch with a rejection.
+
+Throughout, the parameter ``of`` has the counts of the Job's pods.
 """
 
 from __future__ import annotations
@@ -67,9 +69,12 @@ def desired_active_pods(job: Job, of: JobPodCounts) -> int:
 def active_pods_for_removal(job: Job, of: JobPodCounts) -> list[Pod]:
     """Return the pods to delete: those with a duplicate or invalid index first, then by rank."""
     pods = pods_in_deletion_order(of.active)
-    best = {completion_index_of(job, pod): pod for pod in pods}
-    best.pop(None, None)
-    duplicates = [pod for pod in pods if job.spec.is_indexed and pod not in best.values()]
+    # For each index, the pod that comes last in deletion order is kept.
+    keeper_by_index = {completion_index_of(job, pod): pod for pod in pods}
+    keeper_by_index.pop(None, None)
+    duplicates = [
+        pod for pod in pods if job.spec.is_indexed and pod not in keeper_by_index.values()
+    ]
     count = max(len(duplicates), len(pods) - desired_active_pods(job, of))
     return sorted(pods, key=lambda pod: pod not in duplicates)[
         : min(count, MAX_CREATE_DELETE_PER_SYNC)
@@ -89,12 +94,12 @@ def missing_pod_count(job: Job, of: JobPodCounts) -> int:
 
 def pending_indexes(job: Job, of: JobPodCounts, count: int) -> list[int]:
     """Return the first ``count`` indexes that are unfinished and have no pod."""
-    busy = {completion_index_of(job, pod) for pod in of.active}
+    excluded = {completion_index_of(job, pod) for pod in of.active}
     if only_replace_failed_pods(job):
-        busy |= {completion_index_of(job, pod) for pod in of.pods if not is_terminal(pod)}
-    busy |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
+        excluded |= {completion_index_of(job, pod) for pod in of.pods if not is_terminal(pod)}
+    excluded |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
     return list(
-        islice((index for index in all_completion_indexes(job) if index not in busy), count)
+        islice((index for index in all_completion_indexes(job) if index not in excluded), count)
     )
 
 

@@ -23,8 +23,9 @@ from wavetank.model.semantic_types import ProcessName
 
 
 def remaining_ttl_seconds(job: Job, now: int) -> int | None:
-    """Return the Job's remaining TTL in seconds; None if unfinished, without TTL or being
-    deleted.
+    """Return the Job's remaining TTL in seconds.
+
+    Return None if it is unfinished, has no TTL or is being deleted.
     """
     ttl = job.spec.ttl_seconds_after_finished
     if ttl is None or is_deleting(job):

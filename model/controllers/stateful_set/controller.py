@@ -120,6 +120,11 @@ def reconcile_1_34(view: View, key: str) -> Reconciling:
 def _sync_stateful_set(
     view: View, key: str, *, as_of_1_20: bool, polls: bool = False
 ) -> Reconciling:
+    """Sync one StatefulSet: its revisions, then its pods, then its status.
+
+    With ``polls``, requeue after a whole ``minReadySeconds`` (as Kubernetes 1.34 does)
+    instead of when the next pod becomes available.
+    """
     owner = view.get(StatefulSet, key)
     if owner is None:
         return Reconciled(note="the StatefulSet no longer exists")
@@ -290,6 +295,7 @@ def _process_condemned(sync: SyncContext, pod: Pod) -> SyncStep:
     if is_deleting(pod):
         return STOP_SYNC
     unhealthy = [each for each in sync.members.condemned if not sync.is_healthy(each)]
+    # Condemned pods are sorted highest ordinal first, so ``[-1]`` is the lowest.
     if sync.in_order and not sync.runs(pod) and pod is not unhealthy[-1]:
         return STOP_SYNC
     deleted: Response = yield sync.view.delete(pod)

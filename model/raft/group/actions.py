@@ -4,6 +4,8 @@ All ids are member ids. Each action's class, guard, step function and rule are d
 ``clocks``, ``storage_actions``, ``crashes``, ``links``, ``requests``, ``administration`` or
 ``transport``; ``rules`` lists the rules. A guard returns the reason why an action is disabled. A
 step function is called only for enabled actions.
+
+A parameter named ``what`` is the name of a per-run limit in ``RaftConfig``, such as ``proposals``.
 """
 
 from __future__ import annotations
@@ -62,10 +64,11 @@ def always_enabled(group: RaftGroup, action: Action) -> None:
 
 
 def why_limit_reached(group: RaftGroup, what: str) -> str | None:
-    most: int = getattr(group.config, what)
+    """Return a reason if the run has reached the limit named ``what``, or else None."""
+    limit: int = getattr(group.config, what)
     return (
-        f"the run has reached its limit ({what}={most})"
-        if group.used.get(what, 0) >= most
+        f"the run has reached its limit ({what}={limit})"
+        if group.used.get(what, 0) >= limit
         else None
     )
 
@@ -91,11 +94,12 @@ def why_not_handle_request(group: RaftGroup, action: OfMember, what: str) -> str
 
 
 def nonzero_limit_predicate(what: str) -> Callable[[RaftGroup], bool]:
+    """Return a predicate: whether the group's limit named ``what`` is above 0."""
     return lambda group: getattr(group.config, what) > 0
 
 
-def _has_no_candidates(group: RaftGroup, what: str) -> bool:
-    return why_limit_reached(group, what) is not None or not some_leader_is_known(group)
+def _has_no_candidates(group: RaftGroup, limit_name: str) -> bool:
+    return why_limit_reached(group, limit_name) is not None or not some_leader_is_known(group)
 
 
 def bounded_rule(

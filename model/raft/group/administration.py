@@ -26,9 +26,9 @@ from wavetank.model.values import frozen
 
 
 def _propose_conf_change(
-    group: RaftGroup, what: str, member: MemberId, change: ConfChange
+    group: RaftGroup, limit_name: str, member: MemberId, change: ConfChange
 ) -> GroupTransition:
-    return submit_proposal(group, what, member, new_proposal_entry(change=change))
+    return submit_proposal(group, limit_name, member, new_proposal_entry(change=change))
 
 
 SIMPLE_CHANGE_TYPES = {
@@ -52,28 +52,28 @@ class ChangeMember(OfMember):
     target: MemberId
 
     def sentence(self) -> str:
-        what = {
+        template = {
             "voter": "make member {} a voter",
             "learner": "make member {} a learner",
             "remove": "remove member {}",
             "demote": "demote member {} to learner through joint consensus",
         }[self.change]
-        return f"member {self.member} receives a request to {what.format(self.target)}"
+        return f"member {self.member} receives a request to {template.format(self.target)}"
 
 
 def _why_not_change_member(group: RaftGroup, action: ChangeMember) -> str | None:
-    why = why_not_handle_request(group, action, "changes")
-    if why is not None:
-        return why
-    now = group.running(action.member).configuration
+    reason = why_not_handle_request(group, action, "changes")
+    if reason is not None:
+        return reason
+    configuration = group.running(action.member).configuration
     target = action.target
-    if action.change == "voter" and target in now.voters:
+    if action.change == "voter" and target in configuration.voters:
         return f"member {target} is already a voter"
-    if action.change == "learner" and target in now.learners:
+    if action.change == "learner" and target in configuration.learners:
         return f"member {target} is already a learner"
-    if action.change == "demote" and target not in now.voters:
+    if action.change == "demote" and target not in configuration.voters:
         return f"member {target} is not a voter"
-    if action.change == "remove" and target not in now.members():
+    if action.change == "remove" and target not in configuration.members():
         return f"member {target} is not in the configuration"
     return None
 
@@ -115,21 +115,21 @@ class ReplaceMember(OfMember):
     transition: str = "Auto"
 
     def sentence(self) -> str:
-        how = {
+        suffixes = {
             "Auto": "",
             "JointImplicit": "",
             "JointExplicit": " and stay in the joint configuration",
         }
         return (
             f"member {self.member} receives a request to replace voter {self.leaves} with member "
-            f"{self.joins}{how[self.transition]}"
+            f"{self.joins}{suffixes[self.transition]}"
         )
 
 
 def _why_not_replace_member(group: RaftGroup, action: ReplaceMember) -> str | None:
-    why = why_not_handle_request(group, action, "changes")
-    if why is not None:
-        return why
+    reason = why_not_handle_request(group, action, "changes")
+    if reason is not None:
+        return reason
     voters = group.running(action.member).configuration.voters
     if action.joins in voters:
         return f"member {action.joins} is already a voter"
@@ -204,11 +204,11 @@ class TransferLeadership(OfMember):
 
 
 def _why_not_transfer_leadership(group: RaftGroup, action: TransferLeadership) -> str | None:
-    why = why_not_handle_request(group, action, "transfers")
-    if why is not None:
-        return why
-    leads = group.running(action.member).leader == action.target
-    return f"member {action.target} is already the leader" if leads else None
+    reason = why_not_handle_request(group, action, "transfers")
+    if reason is not None:
+        return reason
+    is_leader = group.running(action.member).leader == action.target
+    return f"member {action.target} is already the leader" if is_leader else None
 
 
 def transfer_leadership(group: RaftGroup, action: TransferLeadership) -> GroupTransition:
@@ -230,11 +230,11 @@ class ForgetLeader(OfMember):
 
 
 def _why_not_forget_leader(group: RaftGroup, action: ForgetLeader) -> str | None:
-    why = why_not_handle_request(group, action, "forgets")
-    if why is not None:
-        return why
-    follows = group.running(action.member).role is Role.FOLLOWER
-    return None if follows else f"member {action.member} is not a follower"
+    reason = why_not_handle_request(group, action, "forgets")
+    if reason is not None:
+        return reason
+    is_follower = group.running(action.member).role is Role.FOLLOWER
+    return None if is_follower else f"member {action.member} is not a follower"
 
 
 def forget_leader(group: RaftGroup, action: ForgetLeader) -> GroupTransition:

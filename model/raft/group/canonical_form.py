@@ -40,7 +40,8 @@ from wavetank.model.semantic_types import Bytes, Index, Term, Ticks
 def group_canonical_form(group: RaftGroup) -> CanonicalForm:
     """Return the canonical form: the part of the group's state that determines fair rounds.
 
-    It omits the run's bounds and fault limits, which the recovery phase does not use.
+    A fair round is one round of the recovery phase, in which every clock, link and disk runs. The
+    form omits the run's bounds and fault limits, which that phase does not use.
     """
     relevant = lowest_active_term(group) % len(group.ids), trim_dead_state(group)
     return canonicalize(relevant, normalizers_for(group))
@@ -48,7 +49,7 @@ def group_canonical_form(group: RaftGroup) -> CanonicalForm:
 
 def normalizers_for(group: RaftGroup) -> dict[Any, Normalizer]:
     """Return how the canonical form normalizes the group's terms, indexes and ticks."""
-    treatments = {
+    normalizers = {
         Term: offset_normalizer(lowest_active_term(group)),
         Index: offset_normalizer(fully_applied_index(group)),
         Ticks: capping_normalizer(2 * group.config.election_timeout + len(group.ids)),
@@ -59,7 +60,7 @@ def normalizers_for(group: RaftGroup) -> dict[Any, Normalizer]:
         config.max_inflight_bytes,
         config.max_committed_size_per_ready,
     }
-    return {**treatments, Bytes: ignore_values} if limits == {None} else treatments
+    return {**normalizers, Bytes: ignore_values} if limits == {None} else normalizers
 
 
 def lowest_active_term(group: RaftGroup) -> Term:
@@ -68,13 +69,13 @@ def lowest_active_term(group: RaftGroup) -> Term:
     A server with no vote, no unapplied entry that could give it one, and no message in flight to it
     can only adopt another member's term. A spare may stay in term 0 forever.
     """
-    awaited = {link[1] for link, _, _ in group.network.in_flight()}
-    living = [
+    recipients = {link[1] for link, _, _ in group.network.in_flight()}
+    active_terms = [
         _member_term(member)
         for member_id, member in group.members.items()
-        if member_id in awaited or _may_campaign(member)
+        if member_id in recipients or _may_campaign(member)
     ]
-    return min(living, default=Term(0))
+    return min(active_terms, default=Term(0))
 
 
 def _member_term(member: Member) -> Term:
@@ -87,8 +88,8 @@ def _may_campaign(member: Member) -> bool:
     if memory is None or memory.storage_responses or memory.writes:
         return True
     node = memory.node
-    waiting = node.unstable.snapshot is not None or node.applied < node.log.last_index
-    return waiting or is_promotable(node)
+    has_unapplied = node.unstable.snapshot is not None or node.applied < node.log.last_index
+    return has_unapplied or is_promotable(node)
 
 
 def fully_applied_index(group: RaftGroup) -> Index:
@@ -168,8 +169,8 @@ def _trim_stable_log(stable: PersistentState, index: Index) -> PersistentState:
 def _trim_node(node: Node, index: Index) -> Node:
     progress = node.progress
     if node.role is not Role.LEADER:
-        strangers = {peer: Progress(learner=each.learner) for peer, each in progress.items()}
-        progress = FrozenMap(strangers)
+        blank_progress = {peer: Progress(learner=each.learner) for peer, each in progress.items()}
+        progress = FrozenMap(blank_progress)
     elapsed = node.election_elapsed
     if node.role is Role.LEADER and not node.config.check_quorum and node.transferee == NO_MEMBER:
         elapsed = Ticks(0)  # only used to time the quorum check

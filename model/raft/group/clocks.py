@@ -75,8 +75,8 @@ def tick_member(group: RaftGroup, action: Tick) -> GroupTransition:
     ticked = (ClockTicked(action.member, clock),)
     if group.members[action.member].memory is None:
         return Transition(group, ticked)
-    moved = deliver_member_input(group, action.member, LocalInput.TICK)
-    return Transition(moved.state, (*ticked, *moved.observed))
+    transition = deliver_member_input(group, action.member, LocalInput.TICK)
+    return Transition(transition.state, (*ticked, *transition.observed))
 
 
 TICK_RULE: Rule[RaftGroup] = Rule(Tick, tick_member, member_domains, _why_not_tick, weight=1)

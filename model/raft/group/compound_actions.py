@@ -71,17 +71,17 @@ class FallBehind(OfMember):
     outages: int = 1
 
     def sentence(self) -> str:
-        often = " twice" * (self.outages > 1)
+        twice = " twice" * (self.outages > 1)
         compacts = " and compacts its log" * bool(self.compacted)
         return (
-            f"member {self.member} is partitioned{often} while leader {self.heir} makes "
+            f"member {self.member} is partitioned{twice} while leader {self.heir} makes "
             f"progress{compacts}"
         )
 
 
 def _why_not_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
-    heir = group.node(action.heir)
-    may_lead = heir is not None and heir.id in heir.configuration.voters
+    next_leader = group.node(action.heir)
+    may_lead = next_leader is not None and next_leader.id in next_leader.configuration.voters
     if action.heir == action.member or not may_lead or group.network.cut:
         return "the other members could not make progress"
     if not is_action_enabled(group, raft.Isolate(action.member)):
@@ -91,50 +91,57 @@ def _why_not_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
 
 def _fall_behind_steps(group: RaftGroup, action: FallBehind) -> Steps[RaftGroup]:
     member, config = action.member, group.config
-    slow = (raft.Sync(member),) if config.async_storage_writes else ()
+    stalled_sync = (raft.Sync(member),) if config.async_storage_writes else ()
     if action.tail and current_leader_id(group) != action.heir:
         group = yield from _run_then_quiesce(group, raft.TimeOut(member))
     if not current_leader_id(group):
         group = yield from _run_then_quiesce(group, raft.TimeOut(action.heir))
     if leader := current_leader_id(group):
-        group = yield from _run_then_quiesce(group, raft.Propose(leader), but=slow)
+        group = yield from _run_then_quiesce(group, raft.Propose(leader), but=stalled_sync)
         group = yield from _run_enabled_actions(
             group, *(raft.Propose(leader), raft.Deliver(leader, member)) * action.tail
         )
     for _ in range(action.outages):
-        group = yield from _run_partition_episode(group, action, slow)
+        group = yield from _run_partition_episode(group, action, stalled_sync)
 
 
 def _run_partition_episode(
-    group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]
+    group: RaftGroup, action: FallBehind, stalled_sync: tuple[Action, ...]
 ) -> _SubSchedule:
-    member, heir, config = action.member, action.heir, group.config
-    held = (*slow, raft.Apply(heir))
-    group = yield from _run_then_quiesce(group, raft.Isolate(member), but=held)
-    group = yield from _run_then_quiesce(group, raft.TimeOut(heir), raft.Propose(heir), but=held)
+    """Isolate the member, let the leader make progress, and heal the partition.
+
+    Stop as soon as the member's log changes. ``stalled_sync`` holds the member's Sync action if its
+    disk must complete no write.
+    """
+    member, leader, config = action.member, action.heir, group.config
+    stalled = (*stalled_sync, raft.Apply(leader))
+    group = yield from _run_then_quiesce(group, raft.Isolate(member), but=stalled)
+    group = yield from _run_then_quiesce(
+        group, raft.TimeOut(leader), raft.Propose(leader), but=stalled
+    )
     for _ in range(config.election_timeout if config.check_quorum else 0):
-        group = yield from _run_then_quiesce(group, raft.Tick(heir), but=held)
+        group = yield from _run_then_quiesce(group, raft.Tick(leader), but=stalled)
     if action.compacted:
-        applied = (raft.ApplyEntry(heir),) * action.compacted
-        group = yield from _run_enabled_actions(group, *applied, raft.Compact(heir))
+        applied = (raft.ApplyEntry(leader),) * action.compacted
+        group = yield from _run_enabled_actions(group, *applied, raft.Compact(leader))
     group = yield from _run_enabled_actions(
-        group, raft.ReportUnreachable(heir, member), raft.Propose(heir)
+        group, raft.ReportUnreachable(leader, member), raft.Propose(leader)
     )
-    lost = [raft.Drop(*link) for link in group.network.cut for _ in group.network.waiting(*link)]
+    drops = [raft.Drop(*link) for link in group.network.cut for _ in group.network.waiting(*link)]
     group = yield from _run_enabled_actions(
-        group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal()
+        group, *drops, raft.ReportSnapshot(leader, member, lost=True), raft.Heal()
     )
-    group = yield from _run_enabled_actions(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
+    group = yield from _run_enabled_actions(group, *(raft.Tick(leader),) * config.heartbeat_timeout)
     for _ in range(MAX_QUIESCENCE_PASSES):
         before = group.node(member)
         group = yield from _run_enabled_actions(
-            group, raft.Deliver(member, heir), raft.Deliver(heir, member)
+            group, raft.Deliver(member, leader), raft.Deliver(leader, member)
         )
         after = group.node(member)
         if before is None or after is None or after.log != before.log:
             break
-        if not slow:
-            group = yield from _run_enabled_actions(group, raft.Sync(member), raft.Sync(heir))
+        if not stalled_sync:
+            group = yield from _run_enabled_actions(group, raft.Sync(member), raft.Sync(leader))
     return group
 
 

@@ -32,8 +32,8 @@ class Crash(OfMember):
     kept: str = "nothing"
 
     def sentence(self) -> str:
-        fate = {"part": "keeps some of", "everything": "keeps all of"}.get(self.kept, "loses")
-        return f"member {self.member} crashes and {fate} its unsynced writes"
+        verb = {"part": "keeps some of", "everything": "keeps all of"}.get(self.kept, "loses")
+        return f"member {self.member} crashes and {verb} its unsynced writes"
 
 
 def _take_member_down(
@@ -45,11 +45,16 @@ def _take_member_down(
 
 
 def _why_not_crash(group: RaftGroup, action: Crash) -> str | None:
-    """Disallow a crash known to break etcd's Raft; only the opt-in ``tear`` fault may cause it."""
+    """Disallow a crash known to break etcd's Raft; only the ``tear`` fault may cause it.
+
+    A member that keeps two configuration changes but loses their commit index campaigns with a
+    configuration that is two changes behind, so one term can have two leaders (anomaly W5 in
+    docs/reference/bugs.md).
+    """
     if action.kept == "part" and group.config.changes:
-        left = disk_after_crash(group.members[action.member].disk, action.kept).synced
-        committed = max(left.commit, left.snapshot.index)
-        if sum(e.change is not None for e in left.log.entries if e.index > committed) > 1:
+        surviving = disk_after_crash(group.members[action.member].disk, action.kept).synced
+        committed = max(surviving.commit, surviving.snapshot.index)
+        if sum(e.change is not None for e in surviving.log.entries if e.index > committed) > 1:
             return (
                 "only the tear fault may keep two configuration changes but lose their commit "
                 "index (anomaly W5)"

@@ -19,7 +19,11 @@ from wavetank.model.values import frozen
 
 @frozen
 class DiskRecord:
-    """A write-ahead log record: ``found`` is its content; its checksum is that of ``meant``."""
+    """A write-ahead log record, which may be torn.
+
+    - ``found``: the entry that is actually on disk.
+    - ``meant``: the entry that was being written, from which the checksum was computed.
+    """
 
     found: Entry
     meant: Entry
@@ -74,10 +78,10 @@ def overwrite_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
     Entries that would leave a gap are not written, because nothing after a gap can be read
     (etcd-io/raft's own storage fails there with "missing log entry").
     """
-    fresh = tuple(entry for entry in entries if entry.index > log.compacted)
-    if not fresh or fresh[0].index > log.last_index + 1:
+    uncompacted = tuple(entry for entry in entries if entry.index > log.compacted)
+    if not uncompacted or uncompacted[0].index > log.last_index + 1:
         return log
-    return log.overwritten(fresh)
+    return log.overwritten(uncompacted)
 
 
 def snapshot_and_compact(
@@ -104,15 +108,17 @@ def disk_after_crash(disk: Disk, kept: str) -> Disk:
     not the term and vote written after them. An asynchronous disk has started only its oldest
     write.
     """
-    left = disk.synced
+    surviving = disk.synced
     if kept == "everything":
-        left = disk.written
+        surviving = disk.written
     elif kept == "part":
-        same = _last_common_index(disk.synced.log, disk.written.log)
-        fresh = disk.written.log.last_index - same
-        if fresh > 1 and disk.written.snapshot is disk.synced.snapshot:
-            left = evolve(disk.synced, log=disk.written.log.truncated(same + fresh // 2))
-    return Disk(left, left)
+        common_index = _last_common_index(disk.synced.log, disk.written.log)
+        new_count = disk.written.log.last_index - common_index
+        if new_count > 1 and disk.written.snapshot is disk.synced.snapshot:
+            surviving = evolve(
+                disk.synced, log=disk.written.log.truncated(common_index + new_count // 2)
+            )
+    return Disk(surviving, surviving)
 
 
 def disk_after_torn_write(disk: Disk) -> Disk:
@@ -122,14 +128,14 @@ def disk_after_torn_write(disk: Disk) -> Disk:
     overwritten remains while its replacement is incomplete.
     """
     log = disk.written.log
-    fresh = log.last_index - _last_common_index(disk.synced.log, log)
-    if fresh <= 0 or disk.written.snapshot is not disk.synced.snapshot:
+    new_count = log.last_index - _last_common_index(disk.synced.log, log)
+    if new_count <= 0 or disk.written.snapshot is not disk.synced.snapshot:
         return Disk(disk.synced, disk.synced)
-    left = disk.synced
-    if fresh > 1:
-        left = evolve(left, log=log.truncated(log.last_index - 1))
+    surviving = disk.synced
+    if new_count > 1:
+        surviving = evolve(surviving, log=log.truncated(log.last_index - 1))
     last = log.entries[-1]
-    return Disk(left, left, DiskRecord(evolve(last, data="", change=None), last))
+    return Disk(surviving, surviving, DiskRecord(evolve(last, data="", change=None), last))
 
 
 def has_valid_checksum(record: DiskRecord) -> bool:

@@ -95,8 +95,8 @@ class RaftGroup:
 
 def founding_disk(config: RaftConfig) -> Disk:
     """Return a disk that holds only the group's initial configuration."""
-    founders = PersistentState(snapshot=Snapshot(configuration=config.founders()))
-    return Disk(founders, founders)
+    initial = PersistentState(snapshot=Snapshot(configuration=config.founders()))
+    return Disk(initial, initial)
 
 
 def start_group(

@@ -9,8 +9,9 @@ After every input the node's Ready is taken immediately and handled in the requi
 at once, the others wait for the disk sync, and committed entries are queued for applying.
 
 Where the library leaves a choice, this follows etcdserver. Vote requests wait for the sync, even
-with asynchronous writes; bug W1 shows why. A snapshot that is sent contains the current applied
-state.
+with asynchronous writes: a candidate that requests votes before persisting its log and term breaks
+leader completeness (defect W1 in docs/reference/bugs.md). A snapshot that is sent contains the
+current applied state.
 """
 
 from __future__ import annotations
@@ -83,8 +84,8 @@ class VolatileState:
     - ``node``: the Raft node. Its Ready has always been taken.
     - ``writes``: pending disk writes, oldest first. They are synced together, or one by one with
       asynchronous storage writes.
-    - ``storage_responses``: with asynchronous storage writes, the storage responses not yet
-      received by the node.
+    - ``storage_responses``: with asynchronous storage writes, the responses not yet received by the
+      node.
     - ``to_apply``: committed entries waiting to be applied, in order.
     - ``state``: the application's state, not yet including ``to_apply``.
     - ``asked``: unconfirmed reads of the member's own clients, each with its latest request
@@ -170,31 +171,33 @@ def step_member(member: Member, given: MemberInput) -> MemberStepResult:
     """Process one input. The member must be up."""
     memory = member.memory
     assert memory is not None
-    doing = _MemberDraft(member)
+    draft = _MemberDraft(member)
     match given:
         case LocalInput.TICK:
-            doing.absorb(doing.handled(memory.node, _TICK, tick(memory.node)))
+            draft.update_node(draft.record_handled(memory.node, _TICK, tick(memory.node)))
         case LocalInput.TIME_OUT:
-            doing.absorb(doing.handled(memory.node, _TIME_OUT, fire_election_timer(memory.node)))
+            draft.update_node(
+                draft.record_handled(memory.node, _TIME_OUT, fire_election_timer(memory.node))
+            )
         case LocalInput.SYNC:
-            doing.release()
+            draft.release()
         case LocalInput.HEAR_DISK:
-            doing.hear_disk()
+            draft.deliver_storage_responses()
         case LocalInput.APPLY:
-            doing.apply()
+            draft.apply()
         case _:
-            doing.absorb(doing.handled(memory.node, given, step(memory.node, given)))
-    return doing.outcome()
+            draft.update_node(draft.record_handled(memory.node, given, step(memory.node, given)))
+    return draft.outcome()
 
 
 def request_read_index(member: Member, read: str, context: str) -> MemberStepResult:
     """Request a linearizable read, and record the context used for the request."""
-    doing = _MemberDraft(member)
-    memory = doing.memory
-    doing.memory = evolve(memory, asked=memory.asked.set(read, context))
-    message = Message(MessageType.READ_INDEX, doing.id, doing.id, context=context)
-    doing.absorb(doing.handled(memory.node, message, read_index(memory.node, context)))
-    return doing.outcome()
+    draft = _MemberDraft(member)
+    memory = draft.memory
+    draft.memory = evolve(memory, asked=memory.asked.set(read, context))
+    message = Message(MessageType.READ_INDEX, draft.id, draft.id, context=context)
+    draft.update_node(draft.record_handled(memory.node, message, read_index(memory.node, context)))
+    return draft.outcome()
 
 
 def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> MemberStepResult:
@@ -204,10 +207,10 @@ def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> M
     state = _boot_application(member_id, stable, member.saved, member.application)
     memory = VolatileState(node, state=state)
     disk = Disk(stable, stable)
-    doing = _MemberDraft(Member(disk, memory, member.saved, member.application))
-    doing.seen.append(Restarted(member_id, stable.snapshot))
-    doing.take(node, node)
-    return doing.outcome()
+    draft = _MemberDraft(Member(disk, memory, member.saved, member.application))
+    draft.seen.append(Restarted(member_id, stable.snapshot))
+    draft.take(node, node)
+    return draft.outcome()
 
 
 def crash_member(member: Member, member_id: MemberId, kept: str) -> MemberStepResult:
@@ -237,8 +240,11 @@ def _build_snapshot(memory: VolatileState, application: Application) -> Snapshot
 
 
 class _MemberDraft:
-    """Mutable working copy of a member during one step, with the messages and observations so
-    far.
+    """Mutable working copy of a member during one step.
+
+    - ``member``: the member before the step.
+    - ``disk``, ``memory``: their current state.
+    - ``sent``, ``observed``: the messages to other members and the observations so far.
     """
 
     def __init__(self, member: Member) -> None:
@@ -258,13 +264,13 @@ class _MemberDraft:
         member = Member(self.disk, self.memory, before.saved, before.application)
         return MemberStepResult(member, tuple(self.sent), tuple(self.seen))
 
-    def handled(self, before: Node, given: Message, after: Node) -> Node:
+    def record_handled(self, before: Node, given: Message, after: Node) -> Node:
         """Return ``after``, recording a ``Handled`` observation in the standalone Raft model."""
         if type(self.member.application) is ValueListApplication:
             self.seen.append(Handled(before, given, after))
         return after
 
-    def absorb(self, node: Node) -> None:
+    def update_node(self, node: Node) -> None:
         """Store the node after an input and process its Ready, if the node has changed."""
         before = self.memory.node
         if node is not before:
@@ -278,9 +284,9 @@ class _MemberDraft:
             self.memory = evolve(self.memory, node=node)
             return
         ready, raw = take_ready(raw)
-        at_once, waiting = _split_ready_messages(ready, raw)
+        immediate, waiting = _split_ready_messages(ready, raw)
         memory = evolve(self.memory, node=raw.node)
-        at_once = [self._with_current_state(each, memory) for each in at_once]
+        immediate = [self._with_current_snapshot(each, memory) for each in immediate]
         if ready.snapshot is not None:
             # The snapshot covers all entries waiting to be applied, so their size is released.
             node = evolve(raw.node, applying=ApplyProgress(raw.node.applying.index))
@@ -289,16 +295,16 @@ class _MemberDraft:
             memory = evolve(memory, to_apply=memory.to_apply + ready.committed_entries)
         self.memory = memory
         if ready.read_states:
-            self._confirm(ready)
+            self._confirm_reads(ready)
         if self.memory.writes or ready.must_sync or ready.snapshot is not None:
             self._ask(ready, waiting)
         else:
             if ready.hard_state is not None:  # only the commit index, which may be lost
                 self.disk = Disk(self.disk.synced, save_ready(self.disk.written, ready))
-            at_once += waiting
-        self._send(at_once)
+            immediate += waiting
+        self._send(immediate)
 
-    def _with_current_state(self, message: Message, memory: VolatileState) -> Message:
+    def _with_current_snapshot(self, message: Message, memory: VolatileState) -> Message:
         """Give a MsgSnap a snapshot of the applied state, which is never older than the node's.
 
         The receiver may have become a member since the last snapshot was saved (etcdserver
@@ -308,7 +314,7 @@ class _MemberDraft:
             return message
         return evolve(message, snapshot=_build_snapshot(memory, self.member.application))
 
-    def _confirm(self, ready: Ready) -> None:
+    def _confirm_reads(self, ready: Ready) -> None:
         """Pass the confirmed reads and their read indexes to the application."""
         memory, node = self.memory, self.memory.node
         on_lease = node.config.read_only is ReadOnlyOption.LEASE_BASED
@@ -317,40 +323,42 @@ class _MemberDraft:
             ReadConfirmed(self.id, each.context, each.index, node.term, on_lease)
             for each in ready.read_states
         )
-        left = {read: under for read, under in memory.asked.items() if under not in contexts}
-        state, seen = self.member.application.confirm(memory.state, ready.read_states)
-        self.seen.extend(seen)
-        self.memory = evolve(memory, asked=FrozenMap(left), state=state)
+        unconfirmed = {
+            read: context for read, context in memory.asked.items() if context not in contexts
+        }
+        state, observations = self.member.application.confirm(memory.state, ready.read_states)
+        self.seen.extend(observations)
+        self.memory = evolve(memory, asked=FrozenMap(unconfirmed), state=state)
 
     def _ask(self, ready: Ready, waiting: list[Message]) -> None:
         """Queue a disk write for the Ready, holding back ``waiting`` until it is synced."""
         disk, memory = self.disk, self.memory
         writes = memory.writes
-        wanted = save_ready(writes[-1].stable if writes else disk.written, ready)
+        new_stable = save_ready(writes[-1].stable if writes else disk.written, ready)
         if not memory.node.config.async_storage_writes:
             held = (
                 _merge_waiting_messages(writes[0].messages, waiting) if writes else tuple(waiting)
             )
-            writes = (PendingWrite(wanted, held),)
+            writes = (PendingWrite(new_stable, held),)
         else:
-            writes = (*writes, PendingWrite(wanted, tuple(waiting)))
+            writes = (*writes, PendingWrite(new_stable, tuple(waiting)))
         self.disk = Disk(disk.synced, writes[0].stable)
         self.memory = evolve(memory, writes=writes)
 
     def release(self) -> None:
         """Complete the oldest write: send the messages that waited for it and notify the node."""
         memory = self.memory
-        done, left = memory.writes[0], memory.writes[1:]
-        self.disk = Disk(done.stable, left[0].stable if left else done.stable)
-        memory = evolve(memory, writes=left)
+        done, remaining = memory.writes[0], memory.writes[1:]
+        self.disk = Disk(done.stable, remaining[0].stable if remaining else done.stable)
+        memory = evolve(memory, writes=remaining)
         for message in done.messages:
             if message.type is MessageType.STORAGE_APPEND_RESP and message.snapshot is not None:
-                memory = self._installed(memory, message.snapshot)
+                memory = self._restore_snapshot(memory, message.snapshot)
                 self.seen.append(Restored(self.id, message.snapshot))
         self.memory = memory
         self._send(done.messages)
 
-    def _installed(self, memory: VolatileState, snapshot: Snapshot) -> VolatileState:
+    def _restore_snapshot(self, memory: VolatileState, snapshot: Snapshot) -> VolatileState:
         """Restore the application's state from ``snapshot``."""
         node = evolve(memory.node, snapshot=snapshot)
         state = self.member.application.restore(memory.state, snapshot)
@@ -358,62 +366,62 @@ class _MemberDraft:
 
     def _send(self, messages: Sequence[Message]) -> None:
         """Send messages. Self-addressed ones arrive immediately, unless storage is asynchronous."""
-        own: list[Message] = []
+        to_self: list[Message] = []
         for message in messages:
-            (own if message.target == self.id else self.sent).append(message)
+            (to_self if message.target == self.id else self.sent).append(message)
             if is_ack_or_granted_vote(message):
                 self.seen.append(Promised(self.id, message))
-        if not own:
+        if not to_self:
             return
         if self.memory.node.config.async_storage_writes:
             self.memory = evolve(
-                self.memory, storage_responses=(*self.memory.storage_responses, *own)
+                self.memory, storage_responses=(*self.memory.storage_responses, *to_self)
             )
         else:
-            self._hear(own)
+            self._deliver_to_node(to_self)
 
-    def _hear(self, messages: Sequence[Message]) -> None:
+    def _deliver_to_node(self, messages: Sequence[Message]) -> None:
         node = self.memory.node
         for message in messages:
-            node = self.handled(node, message, step(node, message))
-        self.absorb(node)
+            node = self.record_handled(node, message, step(node, message))
+        self.update_node(node)
 
-    def hear_disk(self) -> None:
+    def deliver_storage_responses(self) -> None:
         """Deliver all pending storage responses to the node."""
         responses = self.memory.storage_responses
         self.memory = evolve(self.memory, storage_responses=())
-        self._hear(responses)
+        self._deliver_to_node(responses)
 
     def apply(self) -> None:
         """Apply the next entry to the application and, for a configuration change, to the node."""
         memory = self.memory
-        entries, left = memory.to_apply[:1], memory.to_apply[1:]
+        entries, remaining = memory.to_apply[:1], memory.to_apply[1:]
         node = memory.node
         if entries[0].change is not None:
             node = apply_conf_change(node, entries[0].change)
         node = step(node, apply_response(node, entries))
-        state, seen = self.member.application.apply(memory.state, entries)
-        self.memory = evolve(memory, to_apply=left, state=state)
+        state, observations = self.member.application.apply(memory.state, entries)
+        self.memory = evolve(memory, to_apply=remaining, state=state)
         self.seen.append(Applied(self.id, entries))
-        self.seen.extend(seen)
-        self.absorb(node)
+        self.seen.extend(observations)
+        self.update_node(node)
 
 
 def _split_ready_messages(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
     """Split a Ready's messages into those to send now and those that wait for its writes."""
-    at_once: list[Message] = []
+    immediate: list[Message] = []
     waiting: list[Message] = []
     for message in ready.messages:
         if message.type is MessageType.STORAGE_APPEND:
             for response in message.responses:
-                (waiting if waits_for_sync(response) else at_once).append(response)
+                (waiting if waits_for_sync(response) else immediate).append(response)
         elif message.type is not MessageType.STORAGE_APPLY:
-            held = not can_send_before_sync(message, raw.node.config)
-            (waiting if held else at_once).append(message)
+            must_wait = not can_send_before_sync(message, raw.node.config)
+            (waiting if must_wait else immediate).append(message)
     for message in raw.steps_on_advance:
         if message.type is not MessageType.STORAGE_APPLY_RESP:
-            (waiting if waits_for_sync(message) else at_once).append(message)
-    return at_once, waiting
+            (waiting if waits_for_sync(message) else immediate).append(message)
+    return immediate, waiting
 
 
 def _merge_waiting_messages(held: tuple[Message, ...], more: list[Message]) -> tuple[Message, ...]:

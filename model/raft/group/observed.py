@@ -166,11 +166,11 @@ def _describe_entries(entries: tuple[Entry, ...]) -> str:
 
 def node_change_observations(before: Node, after: Node) -> list[Observation]:
     """Return the observations implied by a node's change: a new leader, committed entries."""
-    seen: list[Observation] = []
+    observed: list[Observation] = []
     if after.role is Role.LEADER and before.role is not Role.LEADER:
-        seen.append(BecameLeader(after.id, after.term, after.log, after.configuration))
+        observed.append(BecameLeader(after.id, after.term, after.log, after.configuration))
     if after.commit > before.commit:
         entries = after.log.between(before.commit, after.commit)
         if entries:
-            seen.append(Committed(after.id, after.term, entries))
-    return seen
+            observed.append(Committed(after.id, after.term, entries))
+    return observed

@@ -27,8 +27,8 @@ class Propose(OfMember):
 
 
 def propose_value(group: RaftGroup, action: Propose) -> GroupTransition:
-    before, sizes = group.used.get("proposals", 0), group.config.value_sizes
-    value = str(before + 1).ljust(sizes[before % len(sizes)], ".") if sizes else f"v{before + 1}"
+    count, sizes = group.used.get("proposals", 0), group.config.value_sizes
+    value = str(count + 1).ljust(sizes[count % len(sizes)], ".") if sizes else f"v{count + 1}"
     return submit_proposal(group, "proposals", action.member, new_proposal_entry(value))
 
 
@@ -45,8 +45,8 @@ class ReadIndex(OfMember):
 
 def _submit_read(group: RaftGroup, member_id: MemberId, read: str, context: str) -> GroupTransition:
     outcome = request_read_index(group.members[member_id], read, context)
-    moved = apply_member_outcome(group.use("reads"), member_id, outcome)
-    return Transition(moved.state, (ReadInvoked(member_id, context), *moved.observed))
+    transition = apply_member_outcome(group.use("reads"), member_id, outcome)
+    return Transition(transition.state, (ReadInvoked(member_id, context), *transition.observed))
 
 
 def start_linearizable_read(group: RaftGroup, action: ReadIndex) -> GroupTransition:
@@ -89,8 +89,8 @@ def retry_read(group: RaftGroup, action: RetryRead) -> GroupTransition:
     memory = group.members[action.member].memory
     assert memory is not None
     read, context = next(iter(memory.asked.items()))
-    again = retry_context(read, context, group.used.get("reads", 0) + 1)
-    return _submit_read(group, action.member, read, again)
+    new_context = retry_context(read, context, group.used.get("reads", 0) + 1)
+    return _submit_read(group, action.member, read, new_context)
 
 
 RETRY_READ_RULE: Rule[RaftGroup] = bounded_rule(

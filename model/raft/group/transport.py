@@ -31,8 +31,8 @@ def _target_progress(
     node = group.node(action.member)
     if node is None or node.role is not Role.LEADER:
         return None
-    found: Progress | None = node.progress.get(action.target)
-    return found
+    progress: Progress | None = node.progress.get(action.target)
+    return progress
 
 
 @frozen
@@ -85,10 +85,10 @@ class ReportSnapshot(OfMember):
     lost: bool = False
 
     def sentence(self) -> str:
-        fate = "was lost" if self.lost else "was delivered"
+        outcome = "was lost" if self.lost else "was delivered"
         return (
             f"the transport reports to member {self.member} that its snapshot for member "
-            f"{self.target} {fate}"
+            f"{self.target} {outcome}"
         )
 
 
@@ -100,8 +100,8 @@ def _why_not_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | 
     progress = _target_progress(group, action)
     if progress is None or progress.state is not ProgressState.SNAPSHOT:
         return f"member {action.member} has not sent a snapshot to member {action.target}"
-    flying = group.network.waiting(action.member, action.target)
-    if any(message.type is MessageType.SNAP for message in flying):
+    in_flight = group.network.waiting(action.member, action.target)
+    if any(message.type is MessageType.SNAP for message in in_flight):
         return "the snapshot is still in flight"
     return None
 

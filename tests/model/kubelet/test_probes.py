@@ -17,7 +17,7 @@ from wavetank.model.kubelet.probes import (
     probe_transitions,
 )
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import UNPROBED, ContainerRun
+from wavetank.model.machines.container import AWAITING_STARTUP_PROBE, ContainerRun
 from wavetank.model.machines.container_timeline import with_scripted_timeline
 
 STARTUP = {"tcpSocket": {"port": 8080}, "periodSeconds": 5, "failureThreshold": 4}
@@ -74,14 +74,14 @@ def test_other_probes_wait_for_the_startup_probe() -> None:
         liveness_probe=tcp_probe(failure_threshold=1),
     )
     of = container_run(Behaviour(opens_after=12))
-    assert evaluate_probes(slow, of, 114) == ProbeResult(False, "", 115, UNPROBED)
+    assert evaluate_probes(slow, of, 114) == ProbeResult(False, "", 115, AWAITING_STARTUP_PROBE)
     assert evaluate_probes(slow, of, 115) == ProbeResult(True, "", None)
 
 
 def test_slow_container_fails_its_startup_probe() -> None:
     of = container_run(Behaviour(opens_after=60))
     assert evaluate_probes(container(startupProbe=STARTUP), of, 115) == ProbeResult(
-        False, "startup", None, UNPROBED
+        False, "startup", None, AWAITING_STARTUP_PROBE
     )
 
 

@@ -35,7 +35,10 @@ REGRESSION_FINDING_IDS = (
     *("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock"),
     *("emptydir-exceeds-storage-limit", "heap-exceeds-memory-limit"),
 )
-"""These stop pods or traffic at times: a choice in a new workload, an error in a running one."""
+"""The findings that stop pods or traffic only at times.
+
+In a new workload that may be a deliberate choice. In a running one it is an error.
+"""
 
 _OPTIONAL_OBJECT_FINDING_IDS = ("headless-service-missing",)
 """Pods run without these objects, so a reference in the base is no sign that they exist."""
@@ -44,18 +47,31 @@ _HASH_OR_INDEX_PATTERN = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
 """kustomize's hash suffixes, and positions in lists."""
 
 FindingIdentity = tuple[str, ...]
+"""A finding's type id, the kind and key of its object, and its subject."""
 
 
 class Baseline:
-    """The findings of the base, by identities that hold in both versions."""
+    """The findings of the base, by identities that hold in both versions.
+
+    The base is the version before the change. ``renamed`` maps the old kind and key of an object to
+    the new ones.
+
+    - ``_declared``: kind and key of the objects that the base declares.
+    - ``_new_names``: the new form of each renamed object, namespace and name.
+    - ``_generated``: the sources of the Secrets that are generated in the base.
+    - ``_supplied``: the objects that the base lacks, but for which its input has a likely supplier.
+    - ``_missing``: the other objects that the base needs and lacks, under old and new names.
+    - ``_findings_by_identity``: its findings, under old and new names.
+    """
 
     def __init__(self, base: CheckResult, new: Manifests, renamed: Mapping[str, str]) -> None:
         self._new, self._declared = new, declared_names(base.manifests)
         self._old = base.manifests
-        self._words, self._generated = dict(renamed), generated_secrets(base.manifests)
+        self._new_names, self._generated = dict(renamed), generated_secrets(base.manifests)
         for old, name in renamed.items():
+            # Also map the namespace and the name, the parts of "Kind namespace/name".
             for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
-                self._words.setdefault(*pair)
+                self._new_names.setdefault(*pair)
         self._supplied = {
             each.missing
             for each in base.causes
@@ -63,29 +79,33 @@ class Baseline:
             and not _may_be_unread(each.missing, base)
         }
         needed = (each for each in base.causes if each.type.id not in _OPTIONAL_OBJECT_FINDING_IDS)
-        outside = (each for each in needed if each.missing not in self._supplied)
-        self._missing = {n for e in outside for n in (e.missing, self._rename(e.missing)) if n}
-        self._known: dict[FindingIdentity, set[ManifestFinding]] = {}
+        external = (each for each in needed if each.missing not in self._supplied)
+        self._missing = {n for e in external for n in (e.missing, self._rename(e.missing)) if n}
+        self._findings_by_identity: dict[FindingIdentity, set[ManifestFinding]] = {}
         for finding in base.causes:
-            for kind, *names in (
+            for type_id, *names in (
                 e for own in _finding_identities(finding, base.manifests).values() for e in own
             ):
-                about, subject = names
+                object_name, subject = names
                 for key in (
-                    (about, subject),
-                    (self._rename(about), subject),
+                    (object_name, subject),
+                    (self._rename(object_name), subject),
                     map(self._rename, names),
                 ):
-                    self._known.setdefault(_normalize_identity((kind, *key)), set()).add(finding)
+                    self._findings_by_identity.setdefault(
+                        _normalize_identity((type_id, *key)), set()
+                    ).add(finding)
 
     def _rename(self, text: str) -> str:
-        return self._words.get(text) or re.sub(
-            r"[\w-]+", lambda word: self._words.get(word[0], word[0]), text
+        return self._new_names.get(text) or re.sub(
+            r"[\w-]+", lambda word: self._new_names.get(word[0], word[0]), text
         )
 
-    def _earlier(self, identities: Iterable[FindingIdentity]) -> set[ManifestFinding]:
+    def _base_findings(self, identities: Iterable[FindingIdentity]) -> set[ManifestFinding]:
         return {
-            old for each in identities for old in self._known.get(_normalize_identity(each), ())
+            old
+            for each in identities
+            for old in self._findings_by_identity.get(_normalize_identity(each), ())
         }
 
     def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
@@ -108,31 +128,34 @@ class Baseline:
         return [
             name
             for name, identities in _finding_identities(finding, self._new).items()
-            if not any(map(covers, self._earlier(identities)))
+            if not any(map(covers, self._base_findings(identities)))
         ]
 
     def has(self, finding: ManifestFinding) -> bool:
         """Return whether the base has such a finding, of any severity, for all its objects."""
-        return all(map(self._earlier, _finding_identities(finding, self._new).values()))
+        return all(map(self._base_findings, _finding_identities(finding, self._new).values()))
 
     def introduced(
         self, finding: ManifestFinding, among: Sequence[ManifestFinding]
     ) -> ManifestFinding | None:
-        """Return the finding for the objects for which it is new, or None if there are none."""
+        """Return the finding for the objects for which it is new, or None if there are none.
+
+        ``among`` holds all findings of the new version.
+        """
         names = self.newly_affected(finding)
         if not names:  # a second fault can have the identity of the first
-            earlier = self._earlier([finding.identity])
-            is_more = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
-            is_old = any(self._is_unchanged(each, finding) for each in earlier)
-            return finding if is_more and not is_old else None
+            earlier = self._base_findings([finding.identity])
+            has_more_now = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
+            is_in_base = any(self._is_unchanged(each, finding) for each in earlier)
+            return finding if has_more_now and not is_in_base else None
         if not finding.others or not finding.about:
             return finding
-        story = [line for line in finding.story if not isinstance(line, SimilarObjects)]
+        explanation = [line for line in finding.story if not isinstance(line, SimilarObjects)]
         if finding.about not in names:
-            story.append(f"the base has this already; the change extends it to {names[0]}")
+            explanation.append(f"the base has this already; the change extends it to {names[0]}")
             finding = evolve(finding, about=names[0], mentions=(), field_path="", verified=())
         others = [name for name in names if name != finding.about]
-        return evolve(finding, story=(*story, *describe_similar_objects(others)))
+        return evolve(finding, story=(*explanation, *describe_similar_objects(others)))
 
     def graded(self, finding: ManifestFinding, changed: Collection[str]) -> ManifestFinding:
         """Return a new finding as an error if it stops pods or traffic.
@@ -148,27 +171,31 @@ class Baseline:
         if finding.is_a(VOLUME_BLOCKS_ROLLOUT) and not (is_running or self._new.of_kind("Node")):
             # The install works, and the cluster may have no second node for a later rollout.
             return evolve(finding, weight=Severity.WARNING)
-        stops = finding.type.is_blocking or (
+        is_disruptive = finding.type.is_blocking or (
             is_running and finding.type.id in REGRESSION_FINDING_IDS
         )
-        if not stops or finding.is_conditional or finding.about_nodes or finding.undecided:
+        if not is_disruptive or finding.is_conditional or finding.about_nodes or finding.undecided:
             return finding
         if finding.missing in self._declared - declared_names(self._new):
             if finding.supplier and may_be_replaced(finding.missing, self._new, changed):
                 return finding
-            story = f"{finding.about} needs {finding.missing}, which the change removes"
+            explanation = f"{finding.about} needs {finding.missing}, which the change removes"
             for source, *_ in self._generated.get(finding.missing, ()):
                 is_idle = is_unmounted_provider_class(source, self._new)
-                story += f": {source.title} " + ("is no longer mounted" if is_idle else "wrote it")
+                explanation += f": {source.title} " + (
+                    "is no longer mounted" if is_idle else "wrote it"
+                )
             fix = "restore it, or change the reference"
-            return evolve(finding, story=(story,), suggestion=fix, weight=Severity.WRONG)
+            return evolve(finding, story=(explanation,), suggestion=fix, weight=Severity.WRONG)
         if finding.weight is not Severity.WARNING:
             return finding
-        secrets = sum(name.startswith("Secret ") for name in self._missing)
-        is_usual = finding.missing.startswith("Secret ") and secrets >= EXTERNAL_SECRETS_THRESHOLD
+        external_secrets = sum(name.startswith("Secret ") for name in self._missing)
+        is_usual_secret = (
+            finding.missing.startswith("Secret ") and external_secrets >= EXTERNAL_SECRETS_THRESHOLD
+        )
         if finding.missing in self._missing and not finding.missing.endswith("/"):
             why = "the base relies on it too, so the cluster probably has it"
-        elif is_usual and not is_running and not finding.meant:
+        elif is_usual_secret and not is_running and not finding.meant:
             why = "the base takes other Secrets from outside the repository too"
         else:
             return evolve(finding, weight=Severity.WRONG)
@@ -177,23 +204,29 @@ class Baseline:
     def redirected(
         self, finding: ManifestFinding, replaced: Iterable[str], changed: Collection[str]
     ) -> ManifestFinding:
-        """Raise a note on a missing object, if its name has ``replaced`` one that the input has.
+        """Raise the severity of a note if the change points a reference at a missing object.
 
-        It is an error if only unchanged input with an unknown namespace could supply the object.
+        ``replaced`` holds the previous values of the reference. One of them must name an object
+        that both versions have. The result is an error if only unchanged input with an unknown
+        namespace could supply the missing object.
         """
         prefix = re.sub(r"[^ /]*$", "", finding.missing)
         known = self._declared & declared_names(self._new)
         old = next((name for name in replaced if prefix + name in known), "")
         if not old or finding.missing in self._missing | self._supplied:
             return finding
-        near = tuple(e for e in self._new.unread if e.namespace or e.title in changed)
-        supplier = find_supplier(evolve(self._new, unread=near), finding.missing, finding.about)
+        relevant_unread = tuple(e for e in self._new.unread if e.namespace or e.title in changed)
+        supplier = find_supplier(
+            evolve(self._new, unread=relevant_unread), finding.missing, finding.about
+        )
         if supplier not in ("", CLUSTER_SUPPLIER):
             return finding
-        story = f"{finding.about} now needs {finding.missing} instead of {old}; the input lacks it"
+        explanation = (
+            f"{finding.about} now needs {finding.missing} instead of {old}; the input lacks it"
+        )
         return evolve(
             finding,
-            story=(story,),
+            story=(explanation,),
             suggestion=f"refer to {old} again, or add the object",
             weight=Severity.WARNING if supplier else Severity.WRONG,
             supplier=supplier,
@@ -201,12 +234,14 @@ class Baseline:
 
 
 def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool:
-    """Return whether the change may move an object to where it is not seen, such as an operator."""
+    """Return whether changed input, such as an operator, may now supply the named object."""
     touched = evolve(
         new,
         objects=(),
         places=(),
-        elsewhere={k: at for k, at in new.elsewhere.items() if not SETUP_FILE.search(at.file)},
+        elsewhere={
+            k: place for k, place in new.elsewhere.items() if not SETUP_FILE.search(place.file)
+        },
         resources=tuple(each for each in new.resources if each.title in changed),
         unread=tuple(each for each in new.unread if each.title in changed),
     )
@@ -237,9 +272,9 @@ def _finding_identities(
     A simulated outage names a workload, or whichever of its Services or budgets failed first.
     """
     index, found = object_index(manifests), dict[str, list[FindingIdentity]]()
-    for kind, name, subject in sorted(finding.identities):
-        is_loose = finding.operation is not None or kind in WORKLOAD_FIELDS_BY_FINDING
-        obj = index.named(name) if is_loose else None
+    for type_id, name, subject in sorted(finding.identities):
+        has_aliases = finding.operation is not None or type_id in WORKLOAD_FIELDS_BY_FINDING
+        obj = index.named(name) if has_aliases else None
         names = map(kind_and_key_of, filter(None, (obj, *index.workloads_behind(obj))))
-        found[name] = [(kind, each, subject) for each in (name, *names)]
+        found[name] = [(type_id, each, subject) for each in (name, *names)]
     return found

@@ -23,32 +23,42 @@ def without_dropped_fields(
 ) -> tuple[EnvironmentPair, tuple[UnreadInput, ...]]:
     """Return the pair without unchanged unknown fields in its edited objects, and those fields."""
     edited, dropped = pair.changed - pair.added - pair.removed, list[UnreadInput]()
-    before, after = dict[int, Document](), dict[int, Document]()
+    old_by_id, new_by_id = dict[int, Document](), dict[int, Document]()
     for name in sorted(
         edited - (_leniently_applied_objects(pair.old) - _leniently_applied_objects(pair.new))
     ):
         # In a copy, YAML aliases share no nodes.
         old, new = (e.moved_to(e.place, e.item) for e in (pair.before[name], pair.after[name]))
+        # Remove one unknown field at a time, until the document is valid or has another error.
         while invalid := next(iter(read_documents([new], keep_going=True).unread), None):
-            (was, absent), (now, rest) = (e.item.find(invalid.place.path) for e in (old, new))
-            is_unchanged = not (absent or rest) and was.plain() == now.plain()
+            # ``find`` returns the deepest node on the path, and the part of the path not found.
+            (old_field, old_rest), (new_field, new_rest) = (
+                e.item.find(invalid.place.path) for e in (old, new)
+            )
+            is_unchanged = not (old_rest or new_rest) and old_field.plain() == new_field.plain()
             if (
                 invalid.defect is not InputErrorType.UNKNOWN_FIELD
                 or not is_unchanged
-                or now is new.item
+                or new_field is new.item
             ):
                 break
-            before[id(pair.before[name])] = old = Document(_without_field(old.item, was), old.place)
-            after[id(pair.after[name])] = new = Document(_without_field(new.item, now), new.place)
+            old_by_id[id(pair.before[name])] = old = Document(
+                _without_field(old.item, old_field), old.place
+            )
+            new_by_id[id(pair.after[name])] = new = Document(
+                _without_field(new.item, new_field), new.place
+            )
             dropped.append(invalid)
     if dropped:
         pair = EnvironmentPair(
-            _with_replaced_documents(pair.old, before), _with_replaced_documents(pair.new, after)
+            _with_replaced_documents(pair.old, old_by_id),
+            _with_replaced_documents(pair.new, new_by_id),
         )
     return pair, tuple(dropped)
 
 
 def _leniently_applied_objects(environment: Environment) -> set[str]:
+    """Return kind and key of the objects that are applied without strict field validation."""
     return {
         d.title for r in environment.releases for d in r.documents if _ignores_unknown_fields(r, d)
     }
@@ -75,6 +85,7 @@ def _without_field(node: LocatedValue, field: LocatedValue) -> LocatedValue:
 def _with_replaced_documents(
     environment: Environment, documents: Mapping[int, Document]
 ) -> Environment:
+    """Return the environment with new ``documents``, keyed by the ``id()`` of the old ones."""
     releases = (
         evolve(each, documents=tuple(documents.get(id(d), d) for d in each.documents))
         for each in environment.releases

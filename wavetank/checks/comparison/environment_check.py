@@ -48,7 +48,10 @@ LIMITING_KINDS = ("Node ", "Namespace ", "ResourceQuota ", "LimitRange ")
 _DEFAULT_CLASS_PATTERN = re.compile(r'(is-default-class|globalDefault)": "?true')
 
 BASELINE_HUNT_COUNT = 3
-"""The hunts in which the base must not violate an invariant, before the change is blamed."""
+"""The hunts in which the base must not violate an invariant, before the change is blamed.
+
+A hunt is a search with random faults (see ``fault_injection.py``).
+"""
 
 
 def check_environment_change(
@@ -89,24 +92,25 @@ def check_environment_change(
         new, options, upgrades=upgrades, focus=focus, is_known=baseline.has, operations=operations
     )
     workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
-    read = focus & manifest_entries(versions[1]).keys()
-    simulated = tuple(name for name in workloads if name in read and not head.not_hunted)
+    readable = focus & manifest_entries(versions[1]).keys()
+    simulated = tuple(name for name in workloads if name in readable and not head.not_hunted)
     changed = {*pair.changed, *touched}
     found = [each for each in base.causes if each.is_a(SIMULATION_TIMEOUT)]
     existing = []
     for each in head.causes:
-        if (own := baseline.introduced(each, head.causes)) is None:
+        if (introduced := baseline.introduced(each, head.causes)) is None:
             existing.append(grade_finding(each, versions[1]))
         elif not (
-            any(e.is_a(SIMULATION_TIMEOUT) for e in found) and own.operation
+            any(e.is_a(SIMULATION_TIMEOUT) for e in found) and introduced.operation
         ):  # the base may have it
-            found.append(_grade_against_baseline(own, baseline, pair, new, changed))
+            found.append(_grade_against_baseline(introduced, baseline, pair, new, changed))
     if pair.is_upgrade and not pair.is_routine:
-        lost = [each for each in check_mounted_files(old, new) if each.about not in touched]
-        found += rewrite_for_custom_resources(lost, new)
-    remaining = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
+        lost_files = [each for each in check_mounted_files(old, new) if each.about not in touched]
+        found += rewrite_for_custom_resources(lost_files, new)
+    # With the two versions swapped, this finds the base's findings that still exist.
+    head_findings = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
-    resolved = [each for each in base.causes if is_complete and not remaining.has(each)]
+    resolved = [each for each in base.causes if is_complete and not head_findings.has(each)]
     traces = _new_counterexamples(head.result.traces, base, options)
     scope = ChangeScope(
         "",
@@ -135,16 +139,22 @@ def _grade_against_baseline(
     new: Manifests,
     changed: Collection[str],
 ) -> ManifestFinding:
+    """Return a new finding with the severity and explanation that the base justifies."""
     if finding.is_a(types.UPGRADE_REMOVES_USED_OBJECT) and may_be_replaced(
         finding.about, new, changed
     ):
-        story = (*finding.story, "another part of the change may supply it")
-        return evolve(finding, story=story, weight=Severity.WARNING)
+        explanation = (*finding.story, "another part of the change may supply it")
+        return evolve(finding, story=explanation, weight=Severity.WARNING)
     finding = baseline.graded(finding, changed)
-    gone = finding.about if finding.is_a(types.UPGRADE_REMOVES_USED_OBJECT) else finding.missing
-    if pair.is_upgrade and gone in pair.renamed:
-        story = (*finding.story, f"the change seems to rename it to {pair.renamed[gone]}")
-        return evolve(finding, story=story)
+    absent_object = (
+        finding.about if finding.is_a(types.UPGRADE_REMOVES_USED_OBJECT) else finding.missing
+    )
+    if pair.is_upgrade and absent_object in pair.renamed:
+        explanation = (
+            *finding.story,
+            f"the change seems to rename it to {pair.renamed[absent_object]}",
+        )
+        return evolve(finding, story=explanation)
     if finding.supplier and finding.type.is_blocking and finding.weight is Severity.NOTE:
         replaced = pair.replaced_by(finding.about, re.split("[ /]", finding.missing)[-1])
         return baseline.redirected(finding, replaced, changed)
@@ -187,14 +197,15 @@ def _affected_objects(pair: EnvironmentPair, old: Manifests, new: Manifests) -> 
         changed.update(name for each in sources if each.source.title in pair.changed)
     classes = _users_of_classes(pair)
     changed.update(name for users in classes.values() for name in sorted(users)[:MAX_DEPENDENTS])
-    indexes, found = (dependency_graph_of(old), dependency_graph_of(new)), set(changed)
+    graphs, affected = (dependency_graph_of(old), dependency_graph_of(new)), set(changed)
     changed -= classes.keys()
-    for index in indexes:
-        found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
-        found.update(sorted(index.dependents(changed) - changed)[:MAX_DEPENDENTS])
-    for index in (*indexes, *indexes):
-        found = index.around(found)
-    return found
+    for graph in graphs:
+        affected |= graph.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
+        affected.update(sorted(graph.dependents(changed) - changed)[:MAX_DEPENDENTS])
+    # Two passes, because what one version adds can have neighbours in the other.
+    for graph in (*graphs, *graphs):
+        affected = graph.around(affected)
+    return affected
 
 
 def _users_of_classes(pair: EnvironmentPair) -> dict[str, set[str]]:
@@ -222,17 +233,21 @@ def _new_counterexamples(
     """Drop the violations that the base shows too, after the same steps or in further hunts."""
     if not traces or not all_pod_sources(Manifests(base.config.objects)):
         return tuple(traces)
-    model, left = model_named(MANIFESTS_MODEL), []
+    model, new_traces = model_named(MANIFESTS_MODEL), []
     config, _ = restrict_hunt(base.config, options.conditions.restrictions, None)
     for trace in traces:
         invariants = [each for each in invariants_for(model) if each.name == trace.invariant]
         run = Run(model, config, Checker.of(model, invariants))
         if not (run.findings or run.follow(trace.actions) or run.settle()):
-            left.append(trace)
+            new_traces.append(trace)
     budget = evolve(options, budget=None).limit if options.limit.seconds else options.limit
     for seed in range(options.seed, options.seed + BASELINE_HUNT_COUNT):
-        if left and (
-            again := run_hunt(config, budget, seed, options.on_progress, options.is_custom)
+        if new_traces and (
+            base_hunt := run_hunt(config, budget, seed, options.on_progress, options.is_custom)
         ):
-            left = [e for e in left if all(e.invariant != old.invariant for old in again.traces)]
-    return tuple(left)
+            new_traces = [
+                e
+                for e in new_traces
+                if all(e.invariant != old.invariant for old in base_hunt.traces)
+            ]
+    return tuple(new_traces)

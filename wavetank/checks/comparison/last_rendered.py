@@ -24,24 +24,33 @@ def fails_to_render(release: Release) -> bool:
 def with_last_rendered(
     old: Repository, new: Repository, ancestors: Iterable[tuple[str, Repository]]
 ) -> tuple[Repository, dict[str, str]]:
-    """Return the base with those versions, and the commit from which each release comes."""
-    now = _releases_by_key(new)
-    wanted = {key for key, each in _releases_by_key(old).items() if fails_to_render(each)}
-    wanted &= {key for key, each in now.items() if each.documents}
+    """Return the base with the last version that rendered of each repaired release.
+
+    Also return the commit from which each such release comes. ``ancestors`` yields the commits
+    before the base, newest first, each with its repository.
+    """
+    new_releases = _releases_by_key(new)
+    pending = {key for key, each in _releases_by_key(old).items() if fails_to_render(each)}
+    pending &= {key for key, each in new_releases.items() if each.documents}
     commits = dict[str, str]()
-    for commit, earlier in ancestors if wanted else ():
-        then = _releases_by_key(earlier)
-        wanted &= then.keys()
-        if found := {key for key in wanted if then[key].documents}:
+    for commit, earlier in ancestors if pending else ():
+        old_releases = _releases_by_key(earlier)
+        pending &= old_releases.keys()
+        if rendered := {key for key in pending if old_releases[key].documents}:
             # What a broken release lists can appear as a root of its own.
-            known = {name for _, name in (*then, *now)}
+            known_names = {name for _, name in (*old_releases, *new_releases)}
             restored = (
-                evolve(each, releases=tuple(_restore_earlier_releases(each, then, found, known)))
+                evolve(
+                    each,
+                    releases=tuple(
+                        _restore_earlier_releases(each, old_releases, rendered, known_names)
+                    ),
+                )
                 for each in old.environments
             )
             old = evolve(old, environments=tuple(each for each in restored if each.releases))
-            commits |= {name: commit for _, name in sorted(found)}
-        if not (wanted := wanted - found):
+            commits |= {name: commit for _, name in sorted(rendered)}
+        if not (pending := pending - rendered):
             break
     return old, commits
 
@@ -56,19 +65,25 @@ def _releases_by_key(repository: Repository) -> dict[_ReleaseKey, Release]:
 
 def _restore_earlier_releases(
     environment: Environment,
-    then: dict[_ReleaseKey, Release],
-    found: set[_ReleaseKey],
-    known: set[str],
+    old_releases: dict[_ReleaseKey, Release],
+    rendered: set[_ReleaseKey],
+    known_names: set[str],
 ) -> Iterator[Release]:
-    """Yield its releases, with the earlier version of those ``found`` and of what they deploy."""
+    """Yield the environment's releases, with the old version of those in ``rendered``.
+
+    The releases that those deploy are restored too. A release that is not in ``known_names`` and
+    shares a file with one in ``rendered`` is dropped.
+    """
     earlier = dict[str, Release]()
-    for key, each in then.items():
+    for key, each in old_releases.items():
         is_child = each.owner and each.owner.place.release in earlier
-        if key[0] == environment.name and (key in found or is_child):
+        if key[0] == environment.name and (key in rendered or is_child):
             earlier[each.name] = each
-    sources = {d.place.file for key in found for d in then[key].documents}
+    sources = {d.place.file for key in rendered for d in old_releases[key].documents}
     for each in environment.releases:
-        is_part = each.name not in known and any(d.place.file in sources for d in each.documents)
-        if each.name not in earlier and not is_part:
+        is_stray_root = each.name not in known_names and any(
+            d.place.file in sources for d in each.documents
+        )
+        if each.name not in earlier and not is_stray_root:
             yield each
     yield from earlier.values()

@@ -30,7 +30,7 @@ class _Mount(NamedTuple):
 
 def check_mounted_files(old: Manifests, new: Manifests) -> Iterator[ManifestFinding]:
     """Report the files that disappear, although a subPath or a setting still names them."""
-    before = {
+    old_mounts = {
         (workload.kind_and_key, each.name): _container_mounts(old, workload, each)
         for workload in all_pod_sources(old)
         for _, each in containers_of(workload)
@@ -38,18 +38,22 @@ def check_mounted_files(old: Manifests, new: Manifests) -> Iterator[ManifestFind
     for workload in all_pod_sources(new):
         for field, container in containers_of(workload):
             mounts = _container_mounts(new, workload, container)
-            had = _contents_by_path(before.get((workload.kind_and_key, container.name), {}))
-            for path in sorted(had.keys() - _contents_by_path(mounts).keys()):
-                top = max((e for e in mounts if f"{path}/".startswith(f"{e}/")), default="")
-                if not top or (mount := mounts[top]).files is None:
+            old_files = _contents_by_path(
+                old_mounts.get((workload.kind_and_key, container.name), {})
+            )
+            for path in sorted(old_files.keys() - _contents_by_path(mounts).keys()):
+                # The innermost mount that contains the path.
+                mount_path = max((e for e in mounts if f"{path}/".startswith(f"{e}/")), default="")
+                if not mount_path or (mount := mounts[mount_path]).files is None:
                     continue  # the image, or another volume, may have it
                 if mount.is_single_file or _is_path_referenced(path, new, workload, container):
-                    user = "its subPath mount" if mount.is_single_file else "its configuration"
+                    referrer = "its subPath mount" if mount.is_single_file else "its configuration"
                     yield ManifestFinding(
                         UPGRADE_REMOVES_USED_OBJECT,
                         (
                             f"container {container.name} of {workload.kind_and_key} loses the file "
-                            f"{path}, which {user} still names: {mount.source} does not provide it",
+                            f"{path}, which {referrer} still names: "
+                            f"{mount.source} does not provide it",
                         ),
                         "keep the key's name, or change the path too",
                         about=workload.kind_and_key,
@@ -67,6 +71,7 @@ def _is_path_referenced(
         *environment_of(manifests, workload.namespace, container).values(),
         *_contents_by_path(_container_mounts(manifests, workload, container)).values(),
     )
+    # A line with only the path, which may be quoted and may follow "key=" or "key:".
     setting = re.compile(rf"""(?m)^[ \t]*([\w."-]+ ?[=:] *)?["']?{re.escape(path)}["',]*$""")
     return any(setting.search(str(each)) for each in texts if not str(each).startswith("#!"))
 
@@ -78,14 +83,15 @@ def _contents_by_path(mounts: dict[str, _Mount]) -> dict[str, str]:
 def _container_mounts(
     manifests: Manifests, workload: Workload, container: Container
 ) -> dict[str, _Mount]:
+    """Return the container's volume mounts by mount path."""
     volumes = {each.get("name"): each for each in workload.spec.rest.get("volumes") or ()}
     found = {}
     for mount in container.rest.get("volumeMounts") or ():
-        volume, part = volumes.get(mount.get("name"), {}), mount.get("subPath")
+        volume, sub_path = volumes.get(mount.get("name"), {}), mount.get("subPath")
         source = volume.get("secret") or volume.get("configMap") or {}
         kind, field = ("Secret", "secretName") if volume.get("secret") else ("ConfigMap", "name")
         name = f"{kind} {workload.namespace}/{source.get(field)}"
-        top = posixpath.normpath(mount.get("mountPath") or "/")
+        mount_path = posixpath.normpath(mount.get("mountPath") or "/")
         data = (
             None
             if source.get("optional") or mount.get("subPathExpr")
@@ -93,15 +99,16 @@ def _container_mounts(
         )
         if data is not None:
             items = {e.get("path"): data.get(e.get("key"), "") for e in source.get("items") or ()}
-            inside = {
-                posixpath.relpath(f"/{k}", f"/{part or ''}"): v for k, v in (items or data).items()
+            by_relative_path = {
+                posixpath.relpath(f"/{k}", f"/{sub_path or ''}"): v
+                for k, v in (items or data).items()
             }
             data = {
-                posixpath.normpath(f"{top}/{path}"): text
-                for path, text in inside.items()
+                posixpath.normpath(f"{mount_path}/{path}"): text
+                for path, text in by_relative_path.items()
                 if not path.startswith("..")
             }
-        found[top] = _Mount(name, bool(part) and not data, data)
+        found[mount_path] = _Mount(name, bool(sub_path) and not data, data)
     return found
 
 

@@ -26,7 +26,7 @@ _INTERNAL_FIELDS = (
     *("image", "resources", "strategy", "updateStrategy", "schedule", "lifecycle"),
     *("livenessProbe", "readinessProbe", "startupProbe", "terminationGracePeriodSeconds"),
 )
-"""The fields that concern no other release, unless that sets a quota or limits."""
+"""The fields of a workload that affect no other release, unless it sets a quota or limits."""
 
 _ENV_OR_ARG_FIELD_PATTERN = re.compile(r"\.(value|(args|command)\[\d+])$")
 
@@ -78,9 +78,13 @@ class EnvironmentPair:
     @cached_property
     def orphans(self) -> set[str]:
         """The objects that name one which the change removes from a neighbouring environment."""
-        near = _documents_by_title(self.old.neighbours)
-        gone = near.keys() - _documents_by_title(self.new.neighbours).keys() - self.after.keys()
-        names = {f'"{near[each].name}"' for each in gone}
+        old_neighbours = _documents_by_title(self.old.neighbours)
+        gone = (
+            old_neighbours.keys()
+            - _documents_by_title(self.new.neighbours).keys()
+            - self.after.keys()
+        )
+        names = {f'"{old_neighbours[each].name}"' for each in gone}
         return {name for name, each in self.after.items() if any(n in each.text for n in names)}
 
     @cached_property
@@ -125,20 +129,21 @@ class EnvironmentPair:
     @cached_property
     def renamed(self) -> dict[str, str]:
         """The new kind and key of each object whose name or namespace has changed."""
-        gone = {n: _document_tokens(d) for n, d in self.before.items() if n not in self.after}
-        come = {n: _document_tokens(d) for n, d in self.after.items() if n not in self.before}
+        old_tokens = {n: _document_tokens(d) for n, d in self.before.items() if n not in self.after}
+        new_tokens = {n: _document_tokens(d) for n, d in self.after.items() if n not in self.before}
+        # The Jaccard similarity of the documents' words, plus 1 if the name is the same.
         scores = [
             (len(a & b) / len(a | b) + (self.before[old].name == self.after[new].name), old, new)
-            for old, a in gone.items()
-            for new, b in come.items()
+            for old, a in old_tokens.items()
+            for new, b in new_tokens.items()
             if self.before[old].kind == self.after[new].kind
         ]
-        found: dict[str, str] = {}
+        new_names: dict[str, str] = {}
         for score, old, new in sorted(scores, reverse=True):
-            if score >= MIN_RENAME_SIMILARITY and old not in found and new in come:
-                del come[new]
-                found[old] = new
-        return found
+            if score >= MIN_RENAME_SIMILARITY and old not in new_names and new in new_tokens:
+                del new_tokens[new]
+                new_names[old] = new
+        return new_names
 
 
 def _without_internal_fields(value: Any) -> Any:
@@ -189,31 +194,42 @@ def pair_environments(old: Repository, new: Repository) -> Iterator[EnvironmentP
     """Yield a pair for each new environment, and one with an empty new side for each removed."""
     features = {each: _similarity_features(each) for each in (*old.environments, *new.environments)}
 
-    def likeness(pair: tuple[Environment, Environment]) -> float:
+    def similarity(pair: tuple[Environment, Environment]) -> float:
         a, b = (features[each] for each in pair)
+        # The Jaccard similarity of the features, plus 1 if the name is the same.
         return len(a & b) / max(len(a | b), 1) + (pair[0].name == pair[1].name)
 
-    every = [(a, b) for a in old.environments for b in new.environments]
-    ranked = sorted(filter(likeness, every), key=likeness, reverse=True)
+    candidates = [(a, b) for a in old.environments for b in new.environments]
+    ranked = sorted(filter(similarity, candidates), key=similarity, reverse=True)
     partners: dict[Environment, Environment] = {}
     for a, b in ranked:
         if b not in partners and a not in partners.values():
             partners[b] = a
-    was, now = _path_named_releases(old), _path_named_releases(new)
+    old_releases, new_releases = _path_named_releases(old), _path_named_releases(new)
 
     def regrouped(before: Environment, after: Environment) -> Environment:
         """A new root can move others to another environment, which changes nothing in them."""
-        had, has = ({each.name for each in env.releases} for env in (before, after))
-        kept = (each for each in before.releases if each.name in has or each.name not in now)
-        return evolve(before, releases=(*kept, *(was[n] for n in sorted(has - had) if n in was)))
+        old_names, new_names = ({each.name for each in env.releases} for env in (before, after))
+        kept = (
+            each
+            for each in before.releases
+            if each.name in new_names or each.name not in new_releases
+        )
+        return evolve(
+            before,
+            releases=(
+                *kept,
+                *(old_releases[n] for n in sorted(new_names - old_names) if n in old_releases),
+            ),
+        )
 
     for each in new.environments:
         before = regrouped(partners.get(each, evolve(each, releases=())), each)
-        model = next((a for a, b in ranked if b is each), before)
+        most_similar = next((a for a, b in ranked if b is each), before)
         pair = EnvironmentPair(
             _without_unlisted_directories(before, each), _without_unlisted_directories(each, before)
         )
-        yield pair if before.releases else EnvironmentPair(model, each, is_upgrade=False)
+        yield pair if before.releases else EnvironmentPair(most_similar, each, is_upgrade=False)
     for each in (each for each in old.environments if each not in partners.values()):
         nothing = Environment(each.name, ())
         yield EnvironmentPair(regrouped(each, nothing), nothing)
@@ -224,7 +240,7 @@ def _without_unlisted_directories(own: Environment, other: Environment) -> Envir
 
     Their files are in both versions, but their objects are pruned, or not yet installed.
     """
-    names, known = ({each.name for each in env.releases} for env in (own, other))
+    names, other_names = ({each.name for each in env.releases} for env in (own, other))
     listed = _documents_by_title(
         tuple(each for each in other.releases if each.owner and each.name in names)
     )
@@ -234,8 +250,11 @@ def _without_unlisted_directories(own: Environment, other: Environment) -> Envir
     )
     dropped = set[str]()
     for each in own.releases:
-        is_loose = each.name not in known and any(d.title in unlisted for d in each.documents)
-        if each.owner.place.release in dropped if each.owner else is_loose:
+        is_unlisted = each.name not in other_names and any(
+            d.title in unlisted for d in each.documents
+        )
+        # A release with an owner is dropped together with the release that deploys it.
+        if each.owner.place.release in dropped if each.owner else is_unlisted:
             dropped.add(each.name)
     return evolve(own, releases=tuple(each for each in own.releases if each.name not in dropped))
 

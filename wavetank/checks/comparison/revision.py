@@ -47,7 +47,10 @@ class BaseRevision:
         return short if self.commit.startswith(self.ref) else f"{self.ref} ({short})"
 
     def ancestors(self, most: int) -> Iterator[tuple[str, dict[str, bytes | str | None]]]:
-        """Yield the earlier first-parent commits that this clone has, each with its ``files``."""
+        """Yield up to ``most`` earlier first-parent commits, each with its ``files``.
+
+        Only commits that this clone has are yielded.
+        """
         flags = ("--first-parent", "--skip=1", f"--max-count={most}")
         with suppress(BadInput):
             for commit in _run_git(self.root, "rev-list", *flags, self.commit).decode().split():
@@ -58,8 +61,8 @@ class BaseRevision:
         listed = _split_nul_separated(
             _run_git(self.root, "ls-files", "-zoi", "--exclude-standard", "--directory")
         )
-        starts = tuple(f"{Path(self.root, name)}/" for name in listed)
-        return [path for path in paths if f"{os.path.realpath(path)}/".startswith(starts)]
+        prefixes = tuple(f"{Path(self.root, name)}/" for name in listed)
+        return [path for path in paths if f"{os.path.realpath(path)}/".startswith(prefixes)]
 
 
 def read_base_revision(paths: Sequence[str], ref: str) -> BaseRevision:
@@ -104,24 +107,33 @@ def _common_git_root(paths: Sequence[str]) -> str:
 
 
 def _read_base_files(root: str, commit: str, unknown: list[str]) -> dict[str, bytes | str | None]:
+    """Return the content at ``commit`` of each file that differs on disk, by path.
+
+    A symbolic link has its target as a string, and a file that did not exist has None. Submodules
+    whose old commit is not available are appended to ``unknown``.
+    """
     untracked = _split_nul_separated(
         _run_git(root, "ls-files", "-z", "--others", "--exclude-standard")
     )
     files: dict[str, bytes | str | None] = {str(Path(root, name)): None for name in untracked}
     fields, blobs = _git_diff_raw(root, commit), []
     for header, name in zip(fields[::2], fields[1::2], strict=True):
-        path, (mode, _, old, *_) = str(Path(root, name)), header[1:].split()
+        # A header is ":old_mode new_mode old_id new_id status".
+        path, (mode, _, object_id, *_) = str(Path(root, name)), header[1:].split()
         if mode == ABSENT:
             files[path] = None
         elif mode != SUBMODULE:
-            blobs.append((path, mode, old))
-        elif git_root(path) == path and _resolve_commit(path, "rev-parse", f"{old}^{{commit}}"):
-            files |= _read_base_files(path, old, unknown)
+            blobs.append((path, mode, object_id))
+        elif git_root(path) == path and _resolve_commit(
+            path, "rev-parse", f"{object_id}^{{commit}}"
+        ):
+            files |= _read_base_files(path, object_id, unknown)
         else:
             unknown.append(path)
-    wanted = "".join(f"{old}\n" for _, _, old in blobs).encode()
-    stream = io.BytesIO(_run_git(root, "cat-file", "--batch", given=wanted))
+    batch_input = "".join(f"{object_id}\n" for _, _, object_id in blobs).encode()
+    stream = io.BytesIO(_run_git(root, "cat-file", "--batch", given=batch_input))
     for path, mode, _ in blobs:
+        # Each object is a line "id type size", its content, and a newline.
         size = stream.readline().split()[-1]
         if not size.isdigit():
             raise BadInput(f"--base: this clone lacks {path} at {commit[:8]}; fetch that commit")
@@ -155,15 +167,20 @@ def _resolve_commit(root: str, *arguments: str) -> str:
 
 
 def _run_git(root: str, *arguments: str, given: bytes = b"", **variables: str) -> bytes:
-    of_hook = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
-    env = {name: value for name, value in os.environ.items() if name not in of_hook}
+    """Run git and return its output. Raises ``BadInput`` if it fails.
+
+    ``given`` is its standard input, and ``variables`` are added to its environment.
+    """
+    # Git sets these for hooks, and they would override ``-C``.
+    hook_variables = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
+    env = {name: value for name, value in os.environ.items() if name not in hook_variables}
     env |= {"GIT_OPTIONAL_LOCKS": "0", "GIT_TERMINAL_PROMPT": "0", **variables}
     command = ("git", "-C", root, *arguments)
     try:
-        done = subprocess.run(command, input=given, env=env, capture_output=True, check=False)
+        process = subprocess.run(command, input=given, env=env, capture_output=True, check=False)
     except (OSError, ValueError) as error:
         raise BadInput(f"--base needs git, which cannot be run: {error}") from None
-    if done.returncode:
-        message = " ".join(done.stderr.decode(errors="replace").split())
+    if process.returncode:
+        message = " ".join(process.stderr.decode(errors="replace").split())
         raise BadInput(f"--base: git {arguments[0]} failed: {message}")
-    return done.stdout
+    return process.stdout

@@ -42,25 +42,36 @@ def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str)
     The result lists as unread only what the change touches, and counts only simulated workloads.
     """
     revision = read_base_revision(options.paths, ref)
-    with time_limit(options.limit.seconds) as reading:
+    with time_limit(options.limit.seconds) as read_limit:
         versions = RepositoryVersions(
             options.paths, revision, renderer.options, renderer.on_progress
         )
-    if reading.passed:
+    if read_limit.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
     if not versions.old.environments:
         versions.new.require_manifests(options.paths)
     comparison = _Comparison(versions, revision, options, renderer, tool)
     checked = comparison.run()
-    lacks = any(each.missing and each.weight is not Severity.NOTE for each in checked.causes)
-    if lacks and not checked.result.interrupted and versions.render(versions.new.environments):
+    has_missing_object = any(
+        each.missing and each.weight is not Severity.NOTE for each in checked.causes
+    )
+    if (
+        has_missing_object
+        and not checked.result.interrupted
+        and versions.render(versions.new.environments)
+    ):
         checked = comparison.run()  # an unchanged chart may supply what seems to be missing
     return checked
 
 
 @frozen
 class _Comparison:
+    """Checks the change from ``revision`` to the work tree, one environment at a time.
+
+    ``tool`` is the tool that applies the upgrade, as in ``apply_with`` of ``check``.
+    """
+
     versions: RepositoryVersions
     revision: BaseRevision
     options: CheckOptions
@@ -81,19 +92,19 @@ class _Comparison:
         ]
         try:
             for pair in self.versions.pairs:
-                scopes += self._judge(pair, results)
+                scopes += self._check_environment(pair, results)
                 if any(each.result.interrupted for _, each in results):
                     break
         except KeyboardInterrupt:
             is_interrupted = True
         scope = _merge_scopes(str(self.revision), scopes)
-        stated = {*scope.repaired, *(each.title for each in (*scope.unread, *scope.excluded))}
-        gone = (
+        listed = {*scope.repaired, *(each.title for each in (*scope.unread, *scope.excluded))}
+        base_only = (
             e for e in unread_only_in_base(self.versions.pairs) if not self.versions.is_deferred(e)
         )
-        scope = evolve(scope, uncompared=tuple(e.title for e in gone if e.title not in stated))
+        scope = evolve(scope, uncompared=tuple(e.title for e in base_only if e.title not in listed))
         if not scope.unread:
-            scope = evolve(scope, without_effect=tuple(self._without_effect(scope)))
+            scope = evolve(scope, without_effect=tuple(self._files_without_effect(scope)))
         merged = merge_results(results) if results else options.empty_result()
         return evolve(
             merged,
@@ -106,7 +117,7 @@ class _Comparison:
             change=scope,
         )
 
-    def _without_effect(self, scope: ChangeScope) -> Iterator[str]:
+    def _files_without_effect(self, scope: ChangeScope) -> Iterator[str]:
         """Yield the changed files that alter no object, such as a template that values turn off.
 
         Values and helpers can alter any object, so they are listed only if none changes. If part of
@@ -114,35 +125,38 @@ class _Comparison:
         """
         is_partial = bool(scope.excluded or scope.uncompared)
         has_effect = is_partial or bool(scope.releases)
-        kept = {
+        compared_files = {
             each.place.file
             for pair in self.versions.pairs
             for name, each in pair.after.items()
             if is_partial and name in pair.before
         }
-        rendered = {folder for file in kept for folder in Path(os.path.realpath(file)).parents}
+        rendered_dirs = {
+            folder for file in compared_files for folder in Path(os.path.realpath(file)).parents
+        }
         sources, altered = set[str](), set[str]()
         for pair in self.versions.pairs:
             for name, each in (*pair.before.items(), *pair.after.items()):
                 (altered if name in pair.changed else sources).add(each.place.file)
             sources.update(each.owner.place.file for each in pair.new.releases if each.owner)
         sources, altered = (set(map(os.path.realpath, each)) for each in (sources, altered))
-        tops = list(map(os.path.realpath, self.options.paths))
+        input_paths = list(map(os.path.realpath, self.options.paths))
         for path in map(Path, sorted(self.revision.files.keys() - altered)):
             is_input = path.suffix in (*MANIFEST_SUFFIXES, ".tpl") and any(
-                map(path.is_relative_to, tops)
+                map(path.is_relative_to, input_paths)
             )
             charts = [each for each in path.parents if is_input and (each / "Chart.yaml").exists()]
-            if is_partial and charts and charts[0] / "templates" not in rendered:
+            if is_partial and charts and charts[0] / "templates" not in rendered_dirs:
                 continue
             is_template = charts and charts[0] / "templates" in path.parents and path.name[0] != "_"
             is_source = str(path) in sources or (is_input and path.name in KUSTOMIZATION_FILE_NAMES)
             if is_template or (not has_effect and (charts or is_source)):
                 yield os.path.relpath(path)
 
-    def _judge(
+    def _check_environment(
         self, pair: EnvironmentPair, results: list[tuple[str, CheckResult]]
     ) -> Iterator[ChangeScope]:
+        """Check one environment, append its result to ``results``, and yield its scopes."""
         if not (pair.changed or pair.orphans) or not pair.new.releases:
             yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
             return
@@ -159,9 +173,10 @@ class _Comparison:
     def _unread(
         self, pair: EnvironmentPair, old: Sequence[UnreadInput], new: Sequence[UnreadInput]
     ) -> ChangeScope:
+        """Return a scope that splits the unread input by whether the change touches it."""
         versions = self.versions
-        loose = [each for each in versions.old.unread if not each.place.release]
-        before = [*(old if pair.is_upgrade else ()), *loose]
+        outside_releases = [each for each in versions.old.unread if not each.place.release]
+        before = [*(old if pair.is_upgrade else ()), *outside_releases]
         touched, untouched = (
             [*removed_unread_releases(pair, versions.new), *repinned_releases(pair)],
             [],

@@ -22,7 +22,11 @@ _SCAFFOLD_PATH_PATTERN = re.compile(r"(?i)template|skel|scaffold|boilerplate|exa
 
 
 def without_scaffolds(repository: Repository, revision: BaseRevision) -> Repository:
-    """Return it with these files as left out. A file that was complete in the base is none."""
+    """Return the repository with its scaffold files listed as excluded.
+
+    A scaffold has a placeholder such as ``CHANGEME`` in an object's kind or name. A file that had
+    no such placeholder in the base is not a scaffold.
+    """
     releases = [release for each in repository.environments for release in each.releases]
     deployed = {
         d.place.file for each in releases if each.owner or each.tool for d in each.documents
@@ -31,26 +35,32 @@ def without_scaffolds(repository: Repository, revision: BaseRevision) -> Reposit
 
     def is_scaffold(document: Document) -> bool:
         kind = document.get("kind")
-        blank = _PLACEHOLDER_PATTERN.search(kind) or _PLACEHOLDER_PATTERN.search(document.name)
-        if not blank or (path := os.path.realpath(document.place.file)) not in revision.files:
+        placeholder = _PLACEHOLDER_PATTERN.search(kind) or _PLACEHOLDER_PATTERN.search(
+            document.name
+        )
+        if not placeholder or (path := os.path.realpath(document.place.file)) not in revision.files:
             return False
-        if (old := revision.files[path]) and blank[0] not in os.fsdecode(old):
+        if (base_content := revision.files[path]) and placeholder[0] not in os.fsdecode(
+            base_content
+        ):
             return False
-        is_named = _SCAFFOLD_PATH_PATTERN.search(os.path.relpath(path, revision.root))
-        return bool(is_named or (has_deployers and _PLACEHOLDER_PATTERN.search(kind)))
+        has_scaffold_path = _SCAFFOLD_PATH_PATTERN.search(os.path.relpath(path, revision.root))
+        return bool(has_scaffold_path or (has_deployers and _PLACEHOLDER_PATTERN.search(kind)))
 
     documents = (d for each in releases if not each.is_literal for d in each.documents)
     if not (files := {each.place.file for each in documents if is_scaffold(each)} - deployed):
         return repository
 
-    def rest_of(release: Release) -> Release:
-        own = sorted(files & {each.place.file for each in release.documents})
+    def strip_scaffolds(release: Release) -> Release:
+        scaffolds = sorted(files & {each.place.file for each in release.documents})
         kept = tuple(each for each in release.documents if each.place.file not in files)
         return evolve(
-            release, documents=kept, unread=(*release.unread, *map(_excluded_scaffold, own))
+            release, documents=kept, unread=(*release.unread, *map(_excluded_scaffold, scaffolds))
         )
 
-    found = (evolve(e, releases=tuple(map(rest_of, e.releases))) for e in repository.environments)
+    found = (
+        evolve(e, releases=tuple(map(strip_scaffolds, e.releases))) for e in repository.environments
+    )
     return evolve(repository, environments=tuple(found))
 
 

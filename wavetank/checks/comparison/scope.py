@@ -12,6 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 MAX_NAMES = 3
+"""The most names that one line of the report lists."""
 
 
 @frozen
@@ -80,15 +81,15 @@ class ChangeScope:
         if listed := [(verb, format_first_names(names)) for verb, names in objects if names]:
             yield from listed
             yield "releases", format_first_names(self.releases)
-            if places := ["the input" if each == "." else each for each in self.environments]:
-                yield "static checks", f"both versions of {format_first_names(places)}"
+            if environments := ["the input" if each == "." else each for each in self.environments]:
+                yield "static checks", f"both versions of {format_first_names(environments)}"
             workloads = format_count(len(self.simulated), "workload")
-            what = (
+            description = (
                 f"the upgrade, with {workloads} ({format_first_names(self.simulated)})"
                 if self.simulated
                 else "no workload"
             )
-            yield "simulated", what
+            yield "simulated", description
         invalid = [each for each in self.untouched if each.obstacle is UnreadReason.INVALID]
         unread = sorted(self.untouched, key=lambda each: each.obstacle is UnreadReason.EXCLUDED)
         for label, names in (
@@ -118,9 +119,9 @@ class ChangeScope:
 def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Iterator[str]:
     """Yield counts such as ``2 errors``."""
     for severity in Severity:
-        if number := weights.count(severity):
+        if count := weights.count(severity):
             yield format_count(
-                number, adjective + severity.label + " result" * (not severity.is_decided)
+                count, adjective + severity.label + " result" * (not severity.is_decided)
             )
 
 

@@ -18,34 +18,35 @@ def without_undeployed_directories(
     old: Repository, new: Repository, revision: BaseRevision
 ) -> Repository:
     """Drop the unchanged directories that are roots only because what deployed them is gone."""
-    before = [release for each in old.environments for release in each.releases]
-    names = {each.name for each in before}
-    deployed = {d.place.file for each in before if each.owner for d in each.documents}
+    old_releases = [release for each in old.environments for release in each.releases]
+    old_names = {each.name for each in old_releases}
+    deployed = {d.place.file for each in old_releases if each.owner for d in each.documents}
 
     def is_retired(release: Release) -> bool:
-        if release.name in names or not release_directory(release):
+        if release.name in old_names or not release_directory(release):
             return False
         files = {each.place.file for each in release.documents}
         return bool(files & deployed) and not _has_changes_under(
             revision, release_directory(release), *files
         )
 
-    def remaining(environment: Environment) -> Environment:
-        gone = set[str]()
+    def without_retired(environment: Environment) -> Environment:
+        retired = set[str]()
         for each in environment.releases:
-            if each.owner.place.release in gone if each.owner else is_retired(each):
-                gone.add(each.name)
-        kept = tuple(each for each in environment.releases if each.name not in gone)
-        return evolve(environment, releases=kept) if gone else environment
+            # A release with an owner is dropped together with the release that deploys it.
+            if each.owner.place.release in retired if each.owner else is_retired(each):
+                retired.add(each.name)
+        kept = tuple(each for each in environment.releases if each.name not in retired)
+        return evolve(environment, releases=kept) if retired else environment
 
     return evolve(
-        new, environments=tuple(e for e in map(remaining, new.environments) if e.releases)
+        new, environments=tuple(e for e in map(without_retired, new.environments) if e.releases)
     )
 
 
 def _has_changes_under(revision: BaseRevision, *paths: str) -> bool:
-    starts = tuple(f"{Path(each).resolve()}/" for each in paths)
-    return any(f"{name}/".startswith(starts) for name in revision.files)
+    prefixes = tuple(f"{Path(each).resolve()}/" for each in paths)
+    return any(f"{name}/".startswith(prefixes) for name in revision.files)
 
 
 def is_leftover_overlay(

@@ -1,4 +1,7 @@
-"""Decides whether a change touches what could not be read. If it does, it cannot pass."""
+"""Decides whether a change touches input that could not be read.
+
+If it does, the check cannot pass.
+"""
 
 from __future__ import annotations
 
@@ -36,15 +39,18 @@ def is_unread_input_changed(
 def classify_changed_unread(
     unread: UnreadInput, before: Sequence[UnreadInput], pair: EnvironmentPair
 ) -> UnreadInput:
-    """Return it as invalid if the change broke it. What was broken already is only unavailable."""
+    """Return the unread input as invalid if the change broke it.
+
+    Input that was invalid for the same reason in the base (``before``) only counts as unavailable.
+    """
     earlier = [each for each in before if each.title == unread.title]
     if unread.obstacle is UnreadReason.INVALID and any(e.reason == unread.reason for e in earlier):
         reason = f"it is invalid in the base too: {unread.reason}"
         return evolve(unread, obstacle=UnreadReason.UNAVAILABLE, reason=reason, fix="correct it")
-    known = {*pair.before, *(each.name for each in pair.old.releases if each.documents)}
+    read_in_base = {*pair.before, *(each.name for each in pair.old.releases if each.documents)}
     was_read = (
         pair.is_upgrade
-        and unread.title in known
+        and unread.title in read_in_base
         and all(e.obstacle is not UnreadReason.FAILED for e in earlier)
     )
     if unread.obstacle is UnreadReason.FAILED and was_read:
@@ -58,13 +64,16 @@ def removed_unread_releases(pair: EnvironmentPair, new: Repository) -> Iterator[
     """Yield the removed releases whose objects were never seen, if others may still need them."""
     names, digests = {each.name for each in pair.new.releases}, {e.digest for e in new.unread}
     broken = {each.name for each in pair.new.releases if each.unread and not each.documents}
-    users = [e for e in pair.after.values() if ".source.toolkit." not in e.kind]
+    # The remaining objects that could refer to a removed release. Flux sources do not count.
+    documents = [e for e in pair.after.values() if ".source.toolkit." not in e.kind]
     for release in (each for each in pair.old.releases if each.tool and each.name not in names):
         if release.owner and release.owner.place.release in broken:
             continue  # what deploys it is reported as unread
-        words = set(re.split(r"[ /]", release.name)[-1].split("-"))
-        spaces = {each.namespace for each in release.unread}
-        if not any(e.namespace in spaces or words & {*re.split(r"\W", e.text)} for e in users):
+        name_parts = set(re.split(r"[ /]", release.name)[-1].split("-"))
+        namespaces = {each.namespace for each in release.unread}
+        if not any(
+            e.namespace in namespaces or name_parts & {*re.split(r"\W", e.text)} for e in documents
+        ):
             continue  # it goes with its namespace, and with all that names it
         for each in release.unread if pair.is_upgrade and names else ():
             if (
@@ -76,12 +85,19 @@ def removed_unread_releases(pair: EnvironmentPair, new: Repository) -> Iterator[
 
 def removed_unread_sources(pair: EnvironmentPair, new: Repository) -> Iterator[UnreadInput]:
     """Yield the remote bases and encrypted files that an otherwise unchanged release loses."""
-    now, digests = {each.name: each for each in pair.new.releases}, {e.digest for e in new.unread}
-    added = now.keys() - {each.name for each in pair.old.releases}
-    parents = {owner.place.release for name in added if (owner := now[name].owner)}
-    for release in (each for each in pair.old.releases if pair.is_upgrade and each.name in now):
-        kept = now[release.name]
-        is_changed = any(e.title in pair.changed for e in (*release.documents, *kept.documents))
+    new_releases, digests = (
+        {each.name: each for each in pair.new.releases},
+        {e.digest for e in new.unread},
+    )
+    added = new_releases.keys() - {each.name for each in pair.old.releases}
+    parents = {owner.place.release for name in added if (owner := new_releases[name].owner)}
+    for release in (
+        each for each in pair.old.releases if pair.is_upgrade and each.name in new_releases
+    ):
+        new_release = new_releases[release.name]
+        is_changed = any(
+            e.title in pair.changed for e in (*release.documents, *new_release.documents)
+        )
         if is_changed or release.name in parents:
             continue  # the part may have become readable, or go with its application
         for each in release.unread:
@@ -89,7 +105,7 @@ def removed_unread_sources(pair: EnvironmentPair, new: Repository) -> Iterator[U
                 (each.title == release.name or each.kinds)
                 and each.obstacle in (UnreadReason.UNAVAILABLE, UnreadReason.EXCLUDED)
                 and each.digest not in digests
-                and all(other.title != each.title for other in kept.unread)
+                and all(other.title != each.title for other in new_release.unread)
             ):
                 yield evolve(each, reason=f"the change removes an unread part: {each.reason}")
 
@@ -131,9 +147,9 @@ def repinned_releases(pair: EnvironmentPair) -> Iterator[UnreadInput]:
         Counter(key for e in side.releases for key in {(e.name, pin.digest) for pin in e.pinned})
         for side in (pair.old, pair.new)
     )
-    moved, names = new - old, {each.name for each in pair.old.releases}
+    new_pins, names = new - old, {each.name for each in pair.old.releases}
     for release in (each for each in pair.new.releases if pair.is_upgrade and each.name in names):
-        yield from (pin for pin in release.pinned if (release.name, pin.digest) in moved)
+        yield from (pin for pin in release.pinned if (release.name, pin.digest) in new_pins)
 
 
 def inputs_without_git_history(

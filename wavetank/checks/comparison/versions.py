@@ -36,7 +36,10 @@ _RANDOM_FUNCTION_PATTERN = re.compile(
 
 
 def _may_deploy_local_files(template: bytes) -> bool:
-    """An Application whose only source is a chart repository reads nothing of this repository."""
+    """Return whether a template has a Flux or Argo CD object that may deploy local files.
+
+    An Application whose only source is a chart repository reads nothing of this repository.
+    """
     if not (count := len(_GITOPS_RESOURCE_PATTERN.findall(template))):
         return False
     sources = [
@@ -47,9 +50,14 @@ def _may_deploy_local_files(template: bytes) -> bool:
 
 
 class _LazyRenderer(Renderer):
-    """Skips the charts that ``is_wanted`` rejects, by the digest of their input.
+    """Skips the charts that ``is_wanted`` rejects, by the digest of their input (the key).
 
-    Such a release is unread, and its ``fix`` is that digest. Those in ``again`` are re-rendered.
+    Such a release is unread, and its ``fix`` is that key.
+
+    - ``seen``: the charts that were asked for, whether rendered or skipped.
+    - ``random``: the rendered charts that may produce random values.
+    - ``again``: the charts to render again.
+    - ``limiting``: the charts with a ResourceQuota or LimitRange.
     """
 
     def __init__(self, options: ReadOptions, on_progress: Callable[[str], None]) -> None:
@@ -57,10 +65,10 @@ class _LazyRenderer(Renderer):
         self.is_wanted: Callable[[str], bool] = lambda key: False
         self.seen, self.random, self.again = set[str](), set[str](), set[str]()
         self.limiting, self._limits = set[str](), cache(_QUOTA_OR_LIMIT_PATTERN.search)
-        self._deploys, self._digest = cache(_may_deploy_local_files), cache(digest_of)
+        self._may_deploy, self._digest = cache(_may_deploy_local_files), cache(digest_of)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
-        if command[0] == "helm" and not any(map(self._deploys, files.values())):
+        if command[0] == "helm" and not any(map(self._may_deploy, files.values())):
             key = digest_of(
                 *command, "".join(self._digest(*each) for each in sorted(files.items()))
             )
@@ -74,6 +82,7 @@ class _LazyRenderer(Renderer):
                 for name, e in files.items()
             ):
                 self.random.add(key)
+            # An extra file changes the input, so that no cached rendering is reused.
             files = {**files, "again": b""} if key in self.again else files
         return super().render(files, command)
 
@@ -81,7 +90,10 @@ class _LazyRenderer(Renderer):
 class RepositoryVersions:
     """The ``old`` and the ``new`` repository, and their environments in ``pairs``.
 
-    ``earlier``: for each release that does not render in the base, the commit that ``old`` has.
+    - ``earlier``: for each release that does not render in the base, the commit that ``old`` has.
+    - ``_deferred``: the keys of the unchanged charts that are not rendered yet.
+    - ``_replaced``, ``_current``: the keys of the charts that only an old version has, and of all
+      that the new one has.
     """
 
     def __init__(
@@ -93,14 +105,20 @@ class RepositoryVersions:
     ) -> None:
         self._paths, self._revision, self._tree = paths, revision, FileTree(revision.files)
         self._renderer = renderer = _LazyRenderer(options, on_progress)
-        self.old, before = self._read(self._tree), renderer.seen
-        renderer.is_wanted = lambda key: key not in before
-        self.new, after = self._read(None), renderer.seen
-        self._deferred, self._replaced, self._current = before & after, before - after, after
+        # The first reading only collects the base's keys, since ``is_wanted`` still rejects all.
+        self.old, old_keys = self._read(self._tree), renderer.seen
+        renderer.is_wanted = lambda key: key not in old_keys
+        self.new, new_keys = self._read(None), renderer.seen
+        self._deferred, self._replaced, self._current = (
+            old_keys & new_keys,
+            old_keys - new_keys,
+            new_keys,
+        )
         renderer.is_wanted = lambda key: key not in self._deferred
-        self._pair(self._read(self._tree) if self._replaced else self.old)
+        self._update_pairs(self._read(self._tree) if self._replaced else self.old)
         is_deleting = any(each.removed for each in self.pairs)
         is_limited = bool(renderer.limiting & self._deferred)
+        # The environments in which an unchanged chart can affect the result.
         involved = [
             each
             for pair in self.pairs
@@ -122,7 +140,7 @@ class RepositoryVersions:
         if keys := {each.fix for each in unread if self.is_deferred(each)}:
             self._deferred -= keys
             self.new = self._read(None)
-            self._pair(self._read(self._tree))
+            self._update_pairs(self._read(self._tree))
         return bool(keys)
 
     def _read(self, tree: FileTree | None) -> Repository:
@@ -139,49 +157,56 @@ class RepositoryVersions:
         old, self.earlier = with_last_rendered(old, self.new, read_ancestors())
         return old
 
-    def _pair(self, old: Repository) -> None:
-        """A value that differs between two renderings of the old version is no change."""
+    def _update_pairs(self, old: Repository) -> None:
+        """Pair the environments of ``old`` with the new ones, and store them in ``pairs``.
+
+        A value that differs between two renderings of the old version is no change.
+        """
         old = self._with_last_rendered(old)
         self.old, renderer = old, self._renderer
         new = without_undeployed_directories(old, self.new, self._revision)
         self.pairs = list(pair_environments(old, new))
         if any(each.changed for each in self.pairs) and renderer.random & self._replaced:
             renderer.again = renderer.random & self._replaced
-            twins = pair_environments(self._with_last_rendered(self._read(self._tree)), new)
+            rerendered = pair_environments(self._with_last_rendered(self._read(self._tree)), new)
             renderer.again = set()
-            by_name = {each.new.name: each for each in twins}
+            by_name = {each.new.name: each for each in rerendered}
             self.pairs = [
                 _without_random_differences(e, by_name.get(e.new.name, e)) for e in self.pairs
             ]
 
 
-def _without_random_differences(pair: EnvironmentPair, twin: EnvironmentPair) -> EnvironmentPair:
-    def steady(document: Document) -> Document:
-        again, new = twin.before.get(document.title), pair.after.get(document.title)
-        if again is None or new is None or again.text == document.text:
+def _without_random_differences(
+    pair: EnvironmentPair, rerendered: EnvironmentPair
+) -> EnvironmentPair:
+    """Return the pair with the new values wherever two renderings of the old side differ."""
+
+    def without_random(document: Document) -> Document:
+        second, new = rerendered.before.get(document.title), pair.after.get(document.title)
+        if second is None or new is None or second.text == document.text:
             return document
-        data = _mask_random_values(*(each.item.plain() for each in (document, again, new)))
+        data = _mask_random_values(*(each.item.plain() for each in (document, second, new)))
         return Document(copy_line_numbers(data, document.item, document.item.line), document.place)
 
     def of_release(release: Release) -> Release:
-        return evolve(release, documents=tuple(map(steady, release.documents)))
+        return evolve(release, documents=tuple(map(without_random, release.documents)))
 
     return evolve(pair, old=evolve(pair.old, releases=tuple(map(of_release, pair.old.releases))))
 
 
-def _mask_random_values(old: Any, again: Any, new: Any) -> Any:
-    """Return ``old`` with the values of ``new`` wherever it differs from ``again``."""
-    if old == again or not type(old) is type(again) is type(new):
+def _mask_random_values(old: Any, second: Any, new: Any) -> Any:
+    """Return ``old`` with the values of ``new`` wherever its ``second`` rendering differs."""
+    if old == second or not type(old) is type(second) is type(new):
         return old
     if isinstance(old, dict):
         return {
-            key: _mask_random_values(value, again.get(key), new.get(key))
+            key: _mask_random_values(value, second.get(key), new.get(key))
             for key, value in old.items()
         }
     if isinstance(old, list):
         return (
-            list(map(_mask_random_values, old, again, new))
-            if len(old) == len(again) == len(new)
+            list(map(_mask_random_values, old, second, new))
+            if len(old) == len(second) == len(new)
             else old
         )
     return new

@@ -40,6 +40,7 @@ class Edit:
             return f"adding a {self.value['kind']}"
         if self.value is None:
             return f"removing {name}"
+        # A value of more than 60 characters is left out of the description.
         text = self.value if isinstance(self.value, str) else json.dumps(self.value)
         return (
             f"setting {name}" + f" to {text}" * (len(text) <= 60) + " in the cluster" * self.is_live
@@ -47,12 +48,14 @@ class Edit:
 
 
 def _with_value_at_path(data: Any, path: Sequence[str], value: Any) -> Any:
+    """Return a copy of ``data`` with ``value`` at ``path``. None removes the field or item."""
     if not path:
         return value
     key, *rest = path
     if isinstance(data, list):
         items = (
-            _with_value_at_path(e, rest, value) if str(n) == key else e for n, e in enumerate(data)
+            _with_value_at_path(e, rest, value) if str(index) == key else e
+            for index, e in enumerate(data)
         )
         return [each for each in items if each is not None]
     fields = dict(data or {})
@@ -70,16 +73,16 @@ def _apply_edits(data: Any, edits: Iterable[Edit]) -> Any:
 
 def edit_objects(objects: Iterable[Any], edits: Sequence[Edit]) -> tuple[Any, ...]:
     """Return the objects of a simulation with these edits."""
-    found = []
+    edited = []
     for obj in objects:
-        own = [each for each in edits if each.path and each.target == kind_and_key_of(obj)]
-        found.append(
-            prepare_for_storage(decode_object(_apply_edits(encode_object(obj), own)))
-            if own
+        own_edits = [each for each in edits if each.path and each.target == kind_and_key_of(obj)]
+        edited.append(
+            prepare_for_storage(decode_object(_apply_edits(encode_object(obj), own_edits)))
+            if own_edits
             else obj
         )
     return (
-        *found,
+        *edited,
         *(prepare_for_storage(decode_object(each.value)) for each in edits if not each.path),
     )
 
@@ -88,20 +91,22 @@ def edit_manifests(manifests: Manifests, edits: Sequence[Edit]) -> Manifests:
     """Return the manifests with these edits. Raises ``BadInput`` if an object becomes invalid."""
     entries = []
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
-        if own := [each for each in edits if each.path and each.target == kind_and_key_of(obj)]:
-            data = _apply_edits(place.tree.plain() if place.tree else encode_object(obj), own)
-            edited, at = read_built_in_object(
+        if own_edits := [
+            each for each in edits if each.path and each.target == kind_and_key_of(obj)
+        ]:
+            data = _apply_edits(place.tree.plain() if place.tree else encode_object(obj), own_edits)
+            edited, location = read_built_in_object(
                 copy_line_numbers(data, place.tree, place.line), place
             )
-            entries.append((evolve(edited, metadata=obj.metadata), at))
+            entries.append((evolve(edited, metadata=obj.metadata), location))
         else:
             entries.append((obj, place))
     added = (copy_line_numbers(each.value, None, 1) for each in edits if not each.path)
     entries += (read_built_in_object(each, SourceLocation("the fix", 1, 1)) for each in added)
-    unsized = {e.target for e in edits if e.path == "spec.replicas" and e.value is None}
+    without_replicas = {e.target for e in edits if e.path == "spec.replicas" and e.value is None}
     return evolve(
         manifests,
         objects=tuple(obj for obj, _ in entries),
         places=tuple(place for _, place in entries),
-        sized=manifests.sized - unsized,
+        sized=manifests.sized - without_replicas,
     )

@@ -85,27 +85,28 @@ def _combine_fixes(*parts: Fix | None) -> Iterator[Fix]:
         yield Fix(", and ".join(each.text for each in fixes), edits, remedies)
 
 
-def _second_replica_fix(of: FixContext) -> Fix | None:
-    if of.workload.replicas != 1 or not hasattr(of.spec, "replicas"):
+def _second_replica_fix(context: FixContext) -> Fix | None:
+    if context.workload.replicas != 1 or not hasattr(context.spec, "replicas"):
         return None
-    lead = "if several of its pods may run at once (it uses Recreate), " * of.is_recreated
-    if not of.workload.scaled_by:
-        return Fix(f"{lead}run at least 2 replicas", (of.edit("spec.replicas", 2),))
-    scaler = autoscaler_of(of.manifests, of.workload)
+    caveat = "if several of its pods may run at once (it uses Recreate), " * context.is_recreated
+    if not context.workload.scaled_by:
+        return Fix(f"{caveat}run at least 2 replicas", (context.edit("spec.replicas", 2),))
+    scaler = autoscaler_of(context.manifests, context.workload)
+    # Set minReplicas to 2, and also maxReplicas to 3 if it would leave no range to scale in.
     names = ("minReplicas", "maxReplicas")[: 1 + (scaler.spec.max_replicas <= 2)]
     edits = [Edit(kind_and_key_of(scaler), f"spec.{e}", n) for n, e in enumerate(names, start=2)]
     values = " and ".join(f"{name}: {n}" for n, name in enumerate(names, start=2))
-    return Fix(f"{lead}set {values} on its autoscaler", tuple(edits), (Remedy.MIN_REPLICAS,))
+    return Fix(f"{caveat}set {values} on its autoscaler", tuple(edits), (Remedy.MIN_REPLICAS,))
 
 
 def _allow_one_disruption_edits(budget: str) -> tuple[Edit, ...]:
     return Edit(budget, "spec.minAvailable", None), Edit(budget, "spec.maxUnavailable", 1)
 
 
-def _disruption_budget_fix(of: FixContext) -> Fix | None:
+def _disruption_budget_fix(context: FixContext) -> Fix | None:
     """Add a budget that keeps one pod, or tighten the existing one."""
-    workload = of.workload
-    for budget in of.manifests.of_kind("PodDisruptionBudget"):
+    workload = context.workload
+    for budget in context.manifests.of_kind("PodDisruptionBudget"):
         if workload.is_selected_by(budget.spec.selector, budget.metadata.namespace):
             if budget.spec.max_unavailable == 1 or budget.spec.min_available not in (None, 0, "0%"):
                 return None
@@ -116,70 +117,75 @@ def _disruption_budget_fix(of: FixContext) -> Fix | None:
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": {"name": f"{workload.name}-pods", "namespace": workload.namespace},
-        "spec": spec | {"selector": _workload_selector(of)},
+        "spec": spec | {"selector": _workload_selector(context)},
     }
     name = f"PodDisruptionBudget {workload.namespace}/{workload.name}-pods"
     return Fix(ADD_BUDGET_ADVICE, (Edit(name, "", manifest),), (Remedy.BUDGET,))
 
 
-def _workload_selector(of: FixContext) -> Any:
-    return encode_object(of.workload.template_of)["spec"].get("selector")
+def _workload_selector(context: FixContext) -> Any:
+    return encode_object(context.workload.template_of)["spec"].get("selector")
 
 
-def _topology_spread_fix(of: FixContext, key: str) -> Fix | None:
+def _topology_spread_fix(context: FixContext, key: str) -> Fix | None:
     """Require a spread over this topology key, or tighten the constraint that exists."""
-    pod = encode_object(of.workload.template_of)["spec"].get("template", {}).get("spec", {})
-    given = pod.get("topologySpreadConstraints", [])
-    path = f"{pod_spec_path(of.workload)}.topologySpreadConstraints"
+    pod = encode_object(context.workload.template_of)["spec"].get("template", {}).get("spec", {})
+    constraints = pod.get("topologySpreadConstraints", [])
+    path = f"{pod_spec_path(context.workload)}.topologySpreadConstraints"
     strict = {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
-    for number, each in enumerate(given):
+    for index, each in enumerate(constraints):
         if each["topologyKey"] == key:
             lacking = {name: value for name, value in strict.items() if each.get(name) != value}
             values = " and ".join(f"{name}: {value}" for name, value in lacking.items())
-            edits = tuple(of.edit(f"{path}[{number}].{k}", v) for k, v in lacking.items())
+            edits = tuple(context.edit(f"{path}[{index}].{k}", v) for k, v in lacking.items())
             return Fix(f"set {values} in the spread over {key}", edits) if edits else None
     added = {
         "topologyKey": key,
-        "labelSelector": _workload_selector(of),
+        "labelSelector": _workload_selector(context),
         "nodeTaintsPolicy": "Honor",
     }
     text = f"spread the pods with topologySpreadConstraints over {key}"
-    return Fix(text, (of.edit(path, [*given, strict | added]),))
+    return Fix(text, (context.edit(path, [*constraints, strict | added]),))
 
 
-def _fixes_for_rollout_outage(of: FixContext) -> Iterator[Fix]:
+def _fixes_for_rollout_outage(context: FixContext) -> Iterator[Fix]:
     surge = {"maxSurge": 1, "maxUnavailable": 0}
-    field = "strategy" if of.workload.kind == "Deployment" else "updateStrategy"
-    if is_pinned_to_node(of.workload.spec) and (why := one_pod_per_node_reason(of.workload)):
+    field = "strategy" if context.workload.kind == "Deployment" else "updateStrategy"
+    if is_pinned_to_node(context.workload.spec) and (
+        why := one_pod_per_node_reason(context.workload)
+    ):
         yield Fix(
             f"accept the outage, or allow a second node: {why} blocks a surge pod on its node"
         )
-    elif of.is_recreated:
-        edit = of.edit("spec.strategy.type", "RollingUpdate")
+    elif context.is_recreated:
+        edit = context.edit("spec.strategy.type", "RollingUpdate")
         yield Fix(
             f"use strategy RollingUpdate, {SIDE_BY_SIDE_CAVEAT}", (edit,), (Remedy.ROLLING_UPDATE,)
         )
-    elif of.workload.replicas > 1:
-        yield of.as_worded(of.edit(f"spec.{field}.rollingUpdate.maxUnavailable", 1))
-    elif of.workload.kind == "Deployment":
-        given = of.spec.strategy
-        if ResolvedStrategy.of(1, given.max_surge, given.max_unavailable).max_surge:
+    elif context.workload.replicas > 1:
+        yield context.as_worded(context.edit(f"spec.{field}.rollingUpdate.maxUnavailable", 1))
+    elif context.workload.kind == "Deployment":
+        strategy = context.spec.strategy
+        if ResolvedStrategy.of(1, strategy.max_surge, strategy.max_unavailable).max_surge:
             del surge["maxSurge"]
         values = " and ".join(f"{name}: {value}" for name, value in surge.items())
-        edits = tuple(of.edit(f"spec.strategy.rollingUpdate.{k}", v) for k, v in surge.items())
+        edits = tuple(context.edit(f"spec.strategy.rollingUpdate.{k}", v) for k, v in surge.items())
         yield Fix(f"set {values}, {SIDE_BY_SIDE_CAVEAT}", edits, (Remedy.SURGE,))
 
 
-def _fixes_for_stuck_rollout(of: FixContext) -> Iterator[Fix]:
-    if of.workload.kind == "DaemonSet" and of.finding.experiment is not None:
+def _fixes_for_stuck_rollout(context: FixContext) -> Iterator[Fix]:
+    if context.workload.kind == "DaemonSet" and context.finding.experiment is not None:
         limits = {"maxSurge": 0, "maxUnavailable": 1}
-        yield of.as_worded(of.edit("spec.updateStrategy.rollingUpdate", limits))
-    elif Remedy.RAISE_QUOTA not in of.finding.remedies:
-        is_quota = FailureReason.QUOTA in of.finding.reasons or not of.finding.about_nodes
-        room = "raise the quota" if is_quota else "add a node that fits the surge pod"
-        if edit := max_unavailable_edit(of.workload):
-            yield Fix(f"{max_unavailable_advice(of.workload.replicas)}, or {room}", (edit,))
-        yield Fix(room)
+        yield context.as_worded(context.edit("spec.updateStrategy.rollingUpdate", limits))
+    elif Remedy.RAISE_QUOTA not in context.finding.remedies:
+        is_quota = FailureReason.QUOTA in context.finding.reasons or not context.finding.about_nodes
+        capacity_advice = "raise the quota" if is_quota else "add a node that fits the surge pod"
+        if edit := max_unavailable_edit(context.workload):
+            yield Fix(
+                f"{max_unavailable_advice(context.workload.replicas)}, or {capacity_advice}",
+                (edit,),
+            )
+        yield Fix(capacity_advice)
 
 
 def max_unavailable_edit(workload: Workload) -> Edit | None:
@@ -194,94 +200,115 @@ def max_unavailable_edit(workload: Workload) -> Edit | None:
     return Edit(workload.kind_and_key, "spec.strategy.rollingUpdate.maxUnavailable", 1)
 
 
-def _fixes_for_blocked_drain(of: FixContext) -> Iterator[Fix]:
-    if of.finding.experiment is None or not hasattr(of.spec, "replicas"):
+def _fixes_for_blocked_drain(context: FixContext) -> Iterator[Fix]:
+    if context.finding.experiment is None or not hasattr(context.spec, "replicas"):
         return
-    fix = of.as_worded(*_allow_one_disruption_edits(of.finding.about))
-    if of.holds_state and of.workload.replicas == 1:
+    fix = context.as_worded(*_allow_one_disruption_edits(context.finding.about))
+    if context.holds_state and context.workload.replicas == 1:
         fix = evolve(fix, text=ALLOW_ONE_DISRUPTION_ADVICE)
-    elif "minReplicas" in of.finding.blames:
+    elif "minReplicas" in context.finding.blames:
         fix = evolve(
             fix, text=f"{ALLOW_ONE_DISRUPTION_ADVICE}, or raise its autoscaler's minReplicas"
         )
     yield fix
 
 
-def _node_taints_policy_fixes(of: FixContext) -> Iterator[Fix]:
-    """A drained or lost node still counts for a topology spread that ignores taints."""
-    path = f"{pod_spec_path(of.workload)}.topologySpreadConstraints"
+def _node_taints_policy_fixes(context: FixContext) -> Iterator[Fix]:
+    """Propose ``nodeTaintsPolicy: Honor`` if a topology spread keeps pods unscheduled.
+
+    A drained or lost node still counts for a topology spread that ignores taints.
+    """
+    path = f"{pod_spec_path(context.workload)}.topologySpreadConstraints"
     edits = tuple(
-        of.edit(f"{path}[{number}].nodeTaintsPolicy", "Honor")
-        for number, each in enumerate(of.workload.spec.topology_spread_constraints)
+        context.edit(f"{path}[{index}].nodeTaintsPolicy", "Honor")
+        for index, each in enumerate(context.workload.spec.topology_spread_constraints)
         if each.node_taints_policy != "Honor" and each.when_unsatisfiable == "DoNotSchedule"
     )
-    if edits and FailureReason.SPREAD in of.finding.reasons:
+    if edits and FailureReason.SPREAD in context.finding.reasons:
         yield Fix(HONOR_TAINTS_ADVICE, edits)
-        yield of.as_worded()
+        yield context.as_worded()
 
 
-def _fixes_for_dropped_requests(of: FixContext) -> Iterator[Fix]:
-    spec, path = of.workload.spec, pod_spec_path(of.workload)
+def _fixes_for_dropped_requests(context: FixContext) -> Iterator[Fix]:
+    spec, path = context.workload.spec, pod_spec_path(context.workload)
     hooks = [(each.rest.get("lifecycle") or {}).get("preStop") for each in spec.containers]
-    edits = [
-        of.edit(f"{path}.containers[{number}].readinessProbe", {"tcpSocket": {"port": port}})
-        for number, each in enumerate(spec.containers)
+    probe_edits = [
+        context.edit(f"{path}.containers[{index}].readinessProbe", {"tcpSocket": {"port": port}})
+        for index, each in enumerate(spec.containers)
         for port in [p.container_port for p in each.ports[:1]]
-        if each.readiness_probe is None and "readinessProbe" in of.finding.blames
+        if each.readiness_probe is None and "readinessProbe" in context.finding.blames
     ]
-    if "readinessProbe" in of.finding.blames and not edits:
+    if "readinessProbe" in context.finding.blames and not probe_edits:
         return  # the port is unknown
     sleeps = [
-        of.edit(f"{path}.containers[{number}].lifecycle.preStop", {"sleep": {"seconds": 10}})
-        for number, hook in enumerate(hooks)
+        context.edit(f"{path}.containers[{index}].lifecycle.preStop", {"sleep": {"seconds": 10}})
+        for index, hook in enumerate(hooks)
         if not hook or (hook.get("sleep") or {}).get("seconds", 10) < 10
     ]
-    fix: Fix | None = of.as_worded(*edits, *sleeps)
-    if all(hooks) and not edits:
+    fix: Fix | None = context.as_worded(*probe_edits, *sleeps)
+    if all(hooks) and not probe_edits:
         fix = Fix("lengthen the preStop sleep to 10 seconds", tuple(sleeps)) if sleeps else None
-    grace = of.edit(f"{path}.terminationGracePeriodSeconds", 30)
+    grace = context.edit(f"{path}.terminationGracePeriodSeconds", 30)
     is_short = spec.termination_grace_period_seconds <= 10
-    longer = Fix("raise terminationGracePeriodSeconds to 30", (grace,))
-    yield from _combine_fixes(fix, longer if is_short else None)
+    grace_fix = Fix("raise terminationGracePeriodSeconds to 30", (grace,))
+    yield from _combine_fixes(fix, grace_fix if is_short else None)
 
 
-def _fixes_for_killed_containers(of: FixContext) -> Iterator[Fix]:
-    """Propose a fix for each possible killer, and then all at once. What works names the cause."""
-    pod, fixes = representative_pod(of.workload.template_of), []
+def _fixes_for_killed_containers(context: FixContext) -> Iterator[Fix]:
+    """Propose a fix for each probe or limit that may kill a container, then all together.
+
+    The fix that works identifies the cause.
+    """
+    pod, fixes = representative_pod(context.workload.template_of), []
     behaviours = {} if pod is None else parse_behaviours(pod)
-    for path, each in concurrent_containers_of(of.workload):
-        if (does := behaviours.get(each.image)) is None:
+    for path, each in concurrent_containers_of(context.workload):
+        if (behaviour := behaviours.get(each.image)) is None:
             continue
         probes = {"startupProbe": startup_probe(each), "livenessProbe": each.liveness_probe}
-        given = [(name, probe) for name, probe in probes.items() if probe]
-        for name, probe in given[:1] if does.opens_after else ():
-            count = does.opens_after // probe.period_seconds + 3
+        set_probes = [(name, probe) for name, probe in probes.items() if probe]
+        for name, probe in set_probes[:1] if behaviour.opens_after else ():
+            # Enough probe periods for the startup time, and three more as a margin.
+            count = behaviour.opens_after // probe.period_seconds + 3
             timing = {"periodSeconds": probe.period_seconds, "failureThreshold": count}
-            timing["timeoutSeconds"] = max(probe.rest.get("timeoutSeconds", 1), does.answers_in + 1)
+            timing["timeoutSeconds"] = max(
+                probe.rest.get("timeoutSeconds", 1), behaviour.answers_in + 1
+            )
             verb = "lengthen the startupProbe so that it" if probes["startupProbe"] else ""
             text = f"{verb or 'add a startupProbe that'} covers the startup time"
-            edit = of.edit(f"{path}.startupProbe", thaw(probe.rest) | timing)
-            cause = f"its {name} kills {each.name}, which needs {does.opens_after} seconds to start"
+            edit = context.edit(f"{path}.startupProbe", thaw(probe.rest) | timing)
+            cause = (
+                f"its {name} kills {each.name}, which needs "
+                f"{behaviour.opens_after} seconds to start"
+            )
             fixes.append(Fix(f"{text}: failureThreshold: {count}", (edit,), cause=cause))
-        for name, probe in given:
-            if does.answers_in >= probe.rest.get("timeoutSeconds", 1):
-                edit = of.edit(f"{path}.{name}.timeoutSeconds", does.answers_in + 1)
-                cause = f"its {name} kills {each.name}, which answers in {does.answers_in} seconds"
+        for name, probe in set_probes:
+            if behaviour.answers_in >= probe.rest.get("timeoutSeconds", 1):
+                edit = context.edit(f"{path}.{name}.timeoutSeconds", behaviour.answers_in + 1)
+                cause = (
+                    f"its {name} kills {each.name}, which answers in {behaviour.answers_in} seconds"
+                )
                 fixes.append(Fix(f"raise the {name}'s timeoutSeconds", (edit,), cause=cause))
-            named = {port.name: port.container_port for port in each.ports}
+            ports_by_name = {port.name: port.container_port for port in each.ports}
             for handler in ("httpGet", "tcpSocket", "grpc"):
                 port = (probe.rest.get(handler) or {}).get("port")
-                if port and does.ports and named.get(port, port) not in does.ports:
-                    edit = of.edit(f"{path}.{name}.{handler}.port", does.ports[0])
+                if (
+                    port
+                    and behaviour.ports
+                    and ports_by_name.get(port, port) not in behaviour.ports
+                ):
+                    edit = context.edit(f"{path}.{name}.{handler}.port", behaviour.ports[0])
                     cause = f"its {name} kills {each.name}, which does not open port {port}"
                     fixes.append(Fix(f"point the {name} at an open port", (edit,), cause=cause))
         limit = each.resources.limits.get("memory", 0)
-        if limit and (does.leaks or does.memory > limit):
+        if limit and (behaviour.leaks or behaviour.memory > limit):
             cause = f"{each.name} exceeds its memory limit, and is OOMKilled"
-            edit = of.edit(f"{path}.resources.limits.memory", f"{(does.memory >> 20) + 1}Mi")
+            # The next whole MiB above what the container uses.
+            edit = context.edit(
+                f"{path}.resources.limits.memory", f"{(behaviour.memory >> 20) + 1}Mi"
+            )
             leak = Fix("fix the leak: a higher memory limit only delays the kill", cause=cause)
             fixes.append(
-                leak if does.leaks else Fix("raise the memory limit", (edit,), cause=cause)
+                leak if behaviour.leaks else Fix("raise the memory limit", (edit,), cause=cause)
             )
     mechanical = [each for each in fixes if each.edits]
     yield from mechanical
@@ -294,32 +321,34 @@ FixProposer = Callable[[FixContext], Iterator[Fix]]
 
 
 def _set_field_proposer(path: str, value: Any) -> FixProposer:
-    """For a suggestion to set one field of the finding's own object."""
-    return lambda of: iter([of.as_worded(Edit(of.finding.about, path, value))])
+    """Return a proposer whose fix sets one field of the finding's own object."""
+    return lambda context: iter([context.as_worded(Edit(context.finding.about, path, value))])
 
 
-def _active_deadline_fixes(of: FixContext) -> Iterator[Fix]:
-    job = "spec.jobTemplate.spec" if of.workload.kind == "CronJob" else "spec"
-    yield of.as_worded(of.edit(f"{job}.activeDeadlineSeconds", 3600))
+def _active_deadline_fixes(context: FixContext) -> Iterator[Fix]:
+    job = "spec.jobTemplate.spec" if context.workload.kind == "CronJob" else "spec"
+    yield context.as_worded(context.edit(f"{job}.activeDeadlineSeconds", 3600))
 
 
-def _has_single_node_volume(of: FixContext) -> bool:
-    claims = single_node_claims(of.manifests, of.workload)
-    return any(needs_attachment(of.manifests, each) for each in claims)
+def _has_single_node_volume(context: FixContext) -> bool:
+    claims = single_node_claims(context.manifests, context.workload)
+    return any(needs_attachment(context.manifests, each) for each in claims)
 
 
 def _outage_fix_proposer(*parts: Callable[[FixContext], Fix | None]) -> FixProposer:
-    """For an outage, which needs a second pod and these further fixes."""
+    """Return a proposer for an outage: a second replica, combined with these further fixes."""
 
-    def propose(of: FixContext) -> Iterator[Fix]:
-        if not hasattr(of.spec, "replicas"):
+    def propose(context: FixContext) -> Iterator[Fix]:
+        if not hasattr(context.spec, "replicas"):
             return
-        if is_pinned_to_node(of.workload.spec):  # a budget would only block the drain
+        if is_pinned_to_node(context.workload.spec):  # a budget would only block the drain
             yield Fix("accept the outage, or run a pod on a second node: all are pinned to one")
-        elif of.workload.replicas > 1 and _has_single_node_volume(of):
+        elif context.workload.replicas > 1 and _has_single_node_volume(context):
             yield Fix("use ReadWriteMany, or one claim per pod, so that the pods can be spread")
         else:
-            fixes = list(_combine_fixes(_second_replica_fix(of), *(part(of) for part in parts)))
+            fixes = list(
+                _combine_fixes(_second_replica_fix(context), *(part(context) for part in parts))
+            )
             yield from fixes or [Fix("relax what ties its pods to the same nodes, or add nodes")]
 
     return propose
@@ -349,4 +378,7 @@ FIX_PROPOSERS: dict[str, FixProposer] = {
     "zone-loss-outage": _outage_fix_proposer(lambda of: _topology_spread_fix(of, ZONE_KEY)),
     "zone-loss-unschedulable": _node_taints_policy_fixes,
 }
-"""By the id of the finding. A rule can instead put its candidates in ``ManifestFinding.fixes``."""
+"""The function that proposes fixes, by the id of the finding.
+
+A rule can instead put its candidates in ``ManifestFinding.fixes``.
+"""

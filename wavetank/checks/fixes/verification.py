@@ -31,7 +31,13 @@ MAX_OBJECTS, SOLVER_SECONDS = 500, 5.0
 
 
 class FixEffect(Enum):
-    """What a fix does. ``UNKNOWN``: it was not tried, or the failure could not be repeated."""
+    """What a fix does when it is tried.
+
+    - ``WORKS``: the finding is gone.
+    - ``UNKNOWN``: it was not tried, or the failure could not be repeated.
+    - ``NONE``: the finding remains, or the edited object is invalid.
+    - ``HARMS``: it causes another finding.
+    """
 
     WORKS = auto()
     UNKNOWN = auto()
@@ -63,11 +69,15 @@ def try_fix(
         after = edit_manifests(before, edits)
     except BadInput:
         return FixTrial(FixEffect.NONE)
-    known = {each.identity for each in _check_statically(before, config)}
-    found = list(_check_statically(after, config))
-    if any(each.identity == finding.identity for each in found):
+    identities_before = {each.identity for each in _check_statically(before, config)}
+    findings_after = list(_check_statically(after, config))
+    if any(each.identity == finding.identity for each in findings_after):
         return FixTrial(FixEffect.NONE)
-    for each in (downgrade_if_routine(e, after) for e in found if e.identity not in known):
+    for each in (
+        downgrade_if_routine(e, after)
+        for e in findings_after
+        if e.identity not in identities_before
+    ):
         if _is_harmful_side_effect(each, finding):
             return FixTrial(FixEffect.HARMS, each)
     if not simulate:
@@ -76,7 +86,7 @@ def try_fix(
         return FixTrial(
             _repeat_experiment(finding, (*edits, *_autoscaler_replica_edits(before, after)), config)
         )
-    if finding.identity in known:
+    if finding.identity in identities_before:
         return FixTrial(FixEffect.WORKS)
     # A failure that needs the other workloads must be repeated among them.
     if not _finding_recurs(finding, before, config):
@@ -98,9 +108,12 @@ def _autoscaler_replica_edits(before: Manifests, after: Manifests) -> Iterator[E
 
 
 def _is_harmful_side_effect(caused: ManifestFinding, fixed: ManifestFinding) -> bool:
-    """A warning that blocks nothing is a fair price for an error, as a short outage is."""
-    is_fair = fixed.weight is Severity.WRONG and not caused.type.is_blocking
-    return caused.weight.reaches(Severity.WRONG if is_fair else Severity.WARNING)
+    """Return whether the finding that a fix causes is too severe to accept the fix.
+
+    A fix for an error may cause a warning that blocks nothing, such as a short outage.
+    """
+    tolerates_warning = fixed.weight is Severity.WRONG and not caused.type.is_blocking
+    return caused.weight.reaches(Severity.WRONG if tolerates_warning else Severity.WARNING)
 
 
 def _check_statically(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
@@ -118,15 +131,20 @@ def _repeat_experiment(
     if experiment is None or reproduce_finding(finding, config).shown is None:
         return FixEffect.UNKNOWN
     objects = edit_objects(experiment.objects, edits)
+    # Without an expected reason, any violation of the invariant counts against the fix.
     experiment = evolve(experiment, objects=objects, says="")
-    again = reproduce_finding(evolve(finding, shown=None, experiment=experiment), config)
-    return FixEffect.WORKS if again.shown is None else FixEffect.NONE
+    rerun = reproduce_finding(evolve(finding, shown=None, experiment=experiment), config)
+    return FixEffect.WORKS if rerun.shown is None else FixEffect.NONE
 
 
-def _finding_recurs(finding: ManifestFinding, manifests: Manifests, whole: KubeConfig) -> bool:
+def _finding_recurs(
+    finding: ManifestFinding, manifests: Manifests, full_config: KubeConfig
+) -> bool:
     """Return whether the finding's type of operation fails for its object, on the same nodes."""
-    config = evolve(with_capped_job_completions(build_kube_config(manifests)[0]), nodes=whole.nodes)
-    config = evolve(config, schedulers=whole.schedulers)
+    config = evolve(
+        with_capped_job_completions(build_kube_config(manifests)[0]), nodes=full_config.nodes
+    )
+    config = evolve(config, schedulers=full_config.schedulers)
     if is_large_cluster(config):
         return False
     found: Iterator[ManifestFinding]

@@ -1,7 +1,7 @@
-"""Lists the assumptions behind a feasibility result, and the rules that were not evaluated.
+"""Lists the assumptions behind a feasibility result, and the unevaluated rules.
 
 An assumption does not change the verdict. A rule that was not evaluated turns *feasible* into
-*undecided*.
+*undecided*. The ``PodDemand`` (``wanted``) holds the pods to place and the nodes.
 """
 
 from __future__ import annotations
@@ -37,16 +37,18 @@ from wavetank.model.api.pod import Pod, PodSpec, is_active
 from wavetank.model.api.pod_requests import effective_requests
 
 
-def _format_caveat_lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
-    listed = ((what, list(dict.fromkeys(names))) for what, names in about.items())
-    return tuple(f"{what}: {format_names(names)}" for what, names in listed if names)
+def _format_caveat_lines(caveats: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
+    """Return a line for each caveat that applies to any object, with the objects' names."""
+    listed = ((caveat, list(dict.fromkeys(names))) for caveat, names in caveats.items())
+    return tuple(f"{caveat}: {format_names(names)}" for caveat, names in listed if names)
 
 
 def _displaced_groups(wanted: PodDemand, question: Question) -> list[PodGroup]:
-    rooms = (room for room in wanted.problem.nodes if question.lose or room.name in question.drain)
+    """Return the groups of the pods that must be rescheduled after the loss or drain."""
+    nodes = (node for node in wanted.problem.nodes if question.lose or node.name in question.drain)
     return list(
         filter(
-            needs_rescheduling, dict.fromkeys(pod.group for room in rooms for pod in room.running)
+            needs_rescheduling, dict.fromkeys(pod.group for node in nodes for pod in node.running)
         )
     )
 
@@ -60,44 +62,42 @@ def _groups_to_place(wanted: PodDemand, question: Question) -> Iterator[PodGroup
 
 
 def list_unevaluated_rules(wanted: PodDemand, question: Question) -> tuple[str, ...]:
-    """Return a line for each rule that applies to these pods in a real cluster and is not
-    evaluated.
-    """
-    about: dict[str, list[str]] = defaultdict(list)
+    """Return a line for each rule of a real cluster that applies but is not evaluated."""
+    caveats: dict[str, list[str]] = defaultdict(list)
     skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
     for group in _groups_to_place(wanted, question):
-        for what in list_missing_dra_inputs(wanted.manifests, group.namespace, group.spec):
-            about[what].append(group.name)
+        for caveat in list_missing_dra_inputs(wanted.manifests, group.namespace, group.spec):
+            caveats[caveat].append(group.name)
         for reference in claim_references(group.namespace, group.spec):
             if reference in wanted.devices.inexact:
-                about[wanted.devices.inexact[reference]].append(group.name)
+                caveats[wanted.devices.inexact[reference]].append(group.name)
             if question.preempt:
-                about["preemption by pods that claim devices"].append(group.name)
+                caveats["preemption by pods that claim devices"].append(group.name)
         if group.spec.scheduler_name != "default-scheduler":
-            about["custom schedulers"].append(group.spec.scheduler_name)
+            caveats["custom schedulers"].append(group.spec.scheduler_name)
         for claim in group.claims:
             if claim.unknown:
-                about[claim.unknown].append(claim.key)
+                caveats[claim.unknown].append(claim.key)
             elif (
                 "CSIStorageCapacity" in skipped
                 and claim.driver
                 and not _is_claim_bound(wanted, claim.key)
             ):
-                about["storage capacity for new volumes (CSIStorageCapacity)"].append(claim.key)
-    about["replacement pods whose template has larger requests or stricter node constraints"] = (
+                caveats["storage capacity for new volumes (CSIStorageCapacity)"].append(claim.key)
+    caveats["replacement pods whose template has larger requests or stricter node constraints"] = (
         list(_workloads_with_stricter_template(wanted, question))
     )
-    about["replacement pods whose requests a LimitRange increases (use whatif)"] = [
+    caveats["replacement pods whose requests a LimitRange increases (use whatif)"] = [
         title
         for title, old, new in _resized_replacements(wanted, question)
         if _requests_exceed(new, old)
     ]
-    about["pods that their operator must release"] = [
+    caveats["pods that their operator must release"] = [
         *list_operator_protected_pods(wanted, question.drain)
     ]
     missing = wanted.admission.missing
-    about["RuntimeClasses missing from the input"] = sorted(missing["RuntimeClass"])
-    return _format_caveat_lines(about)
+    caveats["RuntimeClasses missing from the input"] = sorted(missing["RuntimeClass"])
+    return _format_caveat_lines(caveats)
 
 
 def _displaced_pods(wanted: PodDemand, question: Question) -> Iterator[Pod]:
@@ -117,13 +117,13 @@ def _resized_replacements(
     wanted: PodDemand, question: Question
 ) -> Iterator[tuple[str, Mapping[str, int], Mapping[str, int]]]:
     """Yield (title, old requests, new requests) for displaced pods that admission would change."""
-    seen = set()
+    visited = set()
     for pod in wanted.replaced_differently(None if question.lose else question.drain):
         workload = wanted.workload_of(pod)
         title = pod.metadata.name if workload is None else workload.title
         key = title, wanted.admission.shape_of(pod)
-        if key not in seen:
-            seen.add(key)
+        if key not in visited:
+            visited.add(key)
             replacement, rejection = wanted.replacement_of(pod)
             if not rejection:
                 yield (
@@ -154,8 +154,11 @@ def find_retargeted_workloads(wanted: PodDemand, question: Question) -> set[str]
         workload = wanted.workload_of(pod)
         if workload is not None and has_stricter_replacement(workload.template_of, pod):
             new, old = workload.template_of.spec.template.spec, pod.spec
-            keeps = old.node_selector.items() <= new.node_selector.items()
-            if not keeps or node_affinity_terms(old) not in (None, node_affinity_terms(new)):
+            keeps_selector = old.node_selector.items() <= new.node_selector.items()
+            if not keeps_selector or node_affinity_terms(old) not in (
+                None,
+                node_affinity_terms(new),
+            ):
                 found.add(workload.title)
     return found
 
@@ -167,59 +170,61 @@ def _is_claim_bound(wanted: PodDemand, key: str) -> bool:
 
 def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     """Return a line for each assumption made where the manifests are incomplete."""
-    about: dict[str, list[str]] = defaultdict(list)
-    for what, name in chain(
+    caveats: dict[str, list[str]] = defaultdict(list)
+    for caveat, name in chain(
         _node_assumptions(wanted, question),
         _pod_assumptions(wanted, question),
         _operation_assumptions(wanted, question),
         find_assumptions(wanted.nodes, wanted.pods),
         list_device_assumptions(wanted.manifests),
     ):
-        about[what].append(name)
+        caveats[caveat].append(name)
     strays = format_count(len(wanted.strays), "pod")
-    about[f"nodes missing from the input are lost, so {strays} must be rescheduled"] = wanted.strays
-    about["objects of unknown kinds create no additional pods"] = sorted(wanted.manifests.skipped)
-    about["a CronJob runs one Job at a time, or none while it is suspended"] = [
+    caveats[f"nodes missing from the input are lost, so {strays} must be rescheduled"] = (
+        wanted.strays
+    )
+    caveats["objects of unknown kinds create no additional pods"] = sorted(wanted.manifests.skipped)
+    caveats["a CronJob runs one Job at a time, or none while it is suspended"] = [
         each.metadata.name for each in wanted.manifests.of_kind("CronJob")
     ]
     if question.preempt:
         missing = sorted(wanted.admission.missing["PriorityClass"])
-        about["PriorityClasses missing from the input have priority 0"] = missing
-    return _format_caveat_lines(about)
+        caveats["PriorityClasses missing from the input have priority 0"] = missing
+    return _format_caveat_lines(caveats)
 
 
 def _node_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
     key = question.lost(wanted) if question.lose else None
-    for room in wanted.problem.nodes:
-        node, status = room.node, room.node.status
+    for node_info in wanted.problem.nodes:
+        node, status = node_info.node, node_info.node.status
         if not status.allocatable:
-            has = "their full status.capacity" if status.capacity else "no cpu or memory"
-            yield f"nodes without status.allocatable offer {has}", room.name
-        elif any(amount < 0 for amount in room.free.values()):
-            yield "running pods stay on nodes where requests exceed allocatable", room.name
+            capacity = "their full status.capacity" if status.capacity else "no cpu or memory"
+            yield f"nodes without status.allocatable offer {capacity}", node_info.name
+        elif any(amount < 0 for amount in node_info.free.values()):
+            yield "running pods stay on nodes where requests exceed allocatable", node_info.name
         if "pods" not in (status.allocatable or status.capacity):
             yield (
                 f"nodes without allocatable.pods have capacity for {DEFAULT_MAX_PODS} pods",
-                room.name,
+                node_info.name,
             )
         if status.conditions and status.ready != "True":
-            if room.name in question.drain:
-                yield "evicted pods terminate even though their node is NotReady", room.name
+            if node_info.name in question.drain:
+                yield "evicted pods terminate even though their node is NotReady", node_info.name
             elif not any(each.key.startswith("node.kubernetes.io/") for each in node.spec.taints):
-                yield "NotReady nodes without a taint are schedulable", room.name
-        for pod in room.running:
+                yield "NotReady nodes without a taint are schedulable", node_info.name
+        for pod in node_info.running:
             if pod.group.stopping:
-                now = "Terminating pods still use node capacity"
-                yield ASSUME_TERMINATED if question.takes_time else now, pod.name
+                still_counted = "Terminating pods still use node capacity"
+                yield ASSUME_TERMINATED if question.takes_time else still_counted, pod.name
         if isinstance(key, str) and topology_domain(node, key) is None:
-            yield f"nodes without the label {key} are never lost", room.name
+            yield f"nodes without the label {key} are never lost", node_info.name
 
 
 def _operation_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
     lacking = {each.title: each for each, _ in wanted.lacking}
     for each in (*lacking.values(), *select_rollouts(wanted, question.rollout)):
-        known = _count_containers(each.template_of.spec.template.spec)
-        if any(_count_containers(pod.spec) > known for pod in wanted.pods_of(each)):
+        template_count = _count_containers(each.template_of.spec.template.spec)
+        if any(_count_containers(pod.spec) > template_count for pod in wanted.pods_of(each)):
             yield (
                 "new pods do not get the containers that were injected into existing pods",
                 each.title,
@@ -269,8 +274,8 @@ def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[st
                 )
     for group in _displaced_groups(wanted, question):
         if group.name.startswith("Pod "):
-            how = " (kubectl drain requires --force, which deletes them)"
-            yield ASSUME_BARE_PODS_RESCHEDULED + how * bool(question.drain), group.name
+            drain_note = " (kubectl drain requires --force, which deletes them)"
+            yield ASSUME_BARE_PODS_RESCHEDULED + drain_note * bool(question.drain), group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
             yield "namespaces have only the kubernetes.io/metadata.name label", name

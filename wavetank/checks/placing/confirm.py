@@ -26,27 +26,32 @@ def confirm_placement(
 ) -> int:
     """Return how many steps the scheduler's filters accepted before the deadline.
 
-    Raises ``AssertionError`` if they reject one, which means that the solver or the scheduler has a
-    bug.
+    ``left`` returns the remaining time. A step with a negative count removes pods. Raises
+    ``AssertionError`` if the filters reject a step, which means that the solver or the scheduler
+    has a bug.
     """
     numbers = count()
     groups: dict[str, PodGroup] = {}
 
     def pod_of(group: PodGroup, node: str) -> Pod:
-        name, deleted = f"pod-{next(numbers)}", 0 if group.stopping else None
+        name, deleted_at = f"pod-{next(numbers)}", 0 if group.stopping else None
         groups[name] = group
-        meta = ObjectMeta(name, group.namespace, labels=group.labels, deletion_timestamp=deleted)
+        meta = ObjectMeta(name, group.namespace, labels=group.labels, deletion_timestamp=deleted_at)
         return Pod(meta, evolve(group.spec, node_name=node))
 
-    running = [pod_of(pod.group, room.name) for room in problem.nodes for pod in room.running]
+    running = [
+        pod_of(pod.group, node_info.name)
+        for node_info in problem.nodes
+        for pod in node_info.running
+    ]
     snapshot = take_snapshot(
-        [_with_default_allocatable(room.node) for room in problem.nodes], running
+        [_with_default_allocatable(node_info.node) for node_info in problem.nodes], running
     )
     infos = {info.name: info for info in snapshot.nodes}
-    for taken, step in enumerate(steps):
+    for accepted, step in enumerate(steps):
         for _ in range(abs(step.count)):
             if left() <= 0:
-                return taken
+                return accepted
             info = infos[step.node]
             if step.count < 0:
                 pod = next(each for each in info.pods if groups[each.metadata.name] == step.group)
@@ -64,5 +69,7 @@ def confirm_placement(
 
 def _with_default_allocatable(node: Node) -> Node:
     """Return the node with the allocatable resources that the solver assumes for it."""
-    has = FrozenMap({"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)})
-    return evolve(node, status=evolve(node.status, allocatable=has))
+    allocatable = FrozenMap(
+        {"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)}
+    )
+    return evolve(node, status=evolve(node.status, allocatable=allocatable))

@@ -18,29 +18,30 @@ from wavetank.model.api.meta import ObjectMeta
 
 
 def with_next_jobs(wanted: PodDemand) -> PodDemand:
-    """Return the demand with those Jobs' pods pending, or ``wanted`` itself if no CronJob is
-    idle.
+    """Return a copy of the demand ``wanted`` with the pods of those Jobs pending.
+
+    If no CronJob is idle, return ``wanted`` itself.
     """
     jobs = tuple(
         Job(ObjectMeta(each.metadata.name, each.metadata.namespace), each.spec.job_template.spec)
         for each in wanted.manifests.of_kind(CronJob.kind)
         if not each.spec.suspend and not each.status.active
     )
-    runs = [job for job in top_level_workloads(Manifests(jobs)) if job.replicas]
+    workloads = [job for job in top_level_workloads(Manifests(jobs)) if job.replicas]
     groups = [
         evolve(
             wanted.template(job, job.replicas, ""),
             name=format_object_name("CronJob", job.namespace, job.name),
         )
-        for job in runs
+        for job in workloads
     ]
     if not groups:
         return wanted
-    busy = copy(wanted)
-    busy.problem = evolve(wanted.problem, groups=(*wanted.problem.groups, *groups))
-    busy.creator, busy.rejected = wanted.creator.copy(), dict(wanted.rejected)
-    for job, group in zip(runs, groups, strict=True):
-        creation = wanted.create_pods(busy.creator, job, job.replicas)
+    with_jobs = copy(wanted)
+    with_jobs.problem = evolve(wanted.problem, groups=(*wanted.problem.groups, *groups))
+    with_jobs.creator, with_jobs.rejected = wanted.creator.copy(), dict(wanted.rejected)
+    for job, group in zip(workloads, groups, strict=True):
+        creation = wanted.create_pods(with_jobs.creator, job, job.replicas)
         if creation.rejections:
-            busy.rejected[group.name] = creation
-    return busy
+            with_jobs.rejected[group.name] = creation
+    return with_jobs

@@ -85,8 +85,8 @@ class Question:
                     f"--lose {self.lose}: expected at least 1 and at most the cluster's {total}"
                 )
             return self.lose
-        older = "failure-domain.beta.kubernetes.io/zone"
-        keys = (ZONE_LABEL, older, "zone") if self.lose == "zone" else (self.lose or "",)
+        legacy_label = "failure-domain.beta.kubernetes.io/zone"
+        keys = (ZONE_LABEL, legacy_label, "zone") if self.lose == "zone" else (self.lose or "",)
         for key in keys:
             if any(topology_domain(node, key) is not None for node in wanted.nodes):
                 return key
@@ -101,16 +101,17 @@ def solve_feasibility_question(
 ) -> ScenarioResult:
     """Decide whether the pods are admitted and can be placed.
 
-    Raises ``BadInput`` for a question about a node or workload that is not in the input.
+    ``wanted`` holds the pods and the nodes, and ``left`` returns the remaining time. Raises
+    ``BadInput`` for a question about a node or workload that is not in the input.
     """
-    found = find_placement(wanted, question, left)
+    result = find_placement(wanted, question, left)
     if wanted.rejected:
         return _with_infeasibility_reasons(
-            found, [describe_rejection(*each) for each in wanted.rejected.items()]
+            result, [describe_rejection(*each) for each in wanted.rejected.items()]
         )
-    if isinstance(found.answer, Infeasible) or not wanted.admission.has_policy:
-        return found
-    return _find_rejected_change(wanted, question) or found
+    if isinstance(result.answer, Infeasible) or not wanted.admission.has_policy:
+        return result
+    return _find_rejected_change(wanted, question) or result
 
 
 def _find_rejected_change(wanted: PodDemand, question: Question) -> ScenarioResult | None:
@@ -128,6 +129,7 @@ def _find_rejected_change(wanted: PodDemand, question: Question) -> ScenarioResu
         if loss := find_loss_causing_rejection(
             wanted, domain_of, 1 if isinstance(lost, str) else lost
         ):
+            # ``loss`` holds the lost domains and the reason for the rejection.
             nodes = [name for name in domain_of if domain_of[name] in loss[0]]
             return infeasible(
                 f"after losing {format_names(loss[0], 'more nodes')}", loss[1], nodes=nodes
@@ -149,69 +151,70 @@ def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> Sce
     """Decide whether the pods can be placed, assuming that all are admitted."""
     problem = question.problem(wanted)
     if question.lose is not None:
-        found = check_node_loss(
+        result = check_node_loss(
             problem,
             question.lost(wanted),
             left,
             not_ready=question.not_ready,
             preempt=question.preempt,
         )
-        found = evolve(found, when=found.when + ", with preemption" * question.preempt)
+        result = evolve(result, when=result.when + ", with preemption" * question.preempt)
     elif question.drain:
-        names = [room.name for room in problem.nodes]
+        names = [node.name for node in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
             raise BadInput(f"--drain {name}: node not found{did_you_mean(name, names)}")
-        found = check_drain(problem, question.drain, list(build_disruption_budgets(wanted)), left)
+        result = check_drain(problem, question.drain, list(build_disruption_budgets(wanted)), left)
     elif question.rollout:
         rollouts = [
             _build_rollout(wanted, each) for each in select_rollouts(wanted, question.rollout)
         ]
-        found = check_rollouts(problem, rollouts, left)
+        result = check_rollouts(problem, rollouts, left)
     elif question.preempt:
-        found = check_with_preemption(problem, left)
+        result = check_with_preemption(problem, left)
     else:
-        found = ScenarioResult(decide_feasibility(problem, left=left))
-    return _with_infeasibility_reasons(found, wanted.refused) if wanted.refused else found
+        result = ScenarioResult(decide_feasibility(problem, left=left))
+    return _with_infeasibility_reasons(result, wanted.refused) if wanted.refused else result
 
 
-def _with_infeasibility_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResult:
+def _with_infeasibility_reasons(result: ScenarioResult, reasons: Sequence[str]) -> ScenarioResult:
     """Return an infeasible outcome for these independent reasons, followed by those found."""
     first, *further = [(reason,) for reason in reasons]
-    answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), found.answer
-    if isinstance(other, Infeasible) and not found.when:
-        every = (*further, other.reasons, *other.further)
-        answer = evolve(answer, further=every, minimal=other.minimal)
+    answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), result.answer
+    if isinstance(other, Infeasible) and not result.when:
+        all_further = (*further, other.reasons, *other.further)
+        answer = evolve(answer, further=all_further, minimal=other.minimal)
     return ScenarioResult(answer)
 
 
 def select_rollouts(wanted: PodDemand, names: Sequence[str]) -> list[Workload]:
     """Return the workloads with these names. Raises ``BadInput`` for an unknown name."""
-    known: dict[str, list[Workload]] = {}
+    by_name: dict[str, list[Workload]] = {}
     for each in (*wanted.workloads, *wanted.daemons):
         if each.kind in REVISION_LABELS:
-            for before in ("", f"{each.namespace}/", f"{each.kind.lower()}/"):
-                known.setdefault(before + each.name, []).append(each)
-            known.setdefault(ALL_WORKLOADS, []).append(each)
+            for prefix in ("", f"{each.namespace}/", f"{each.kind.lower()}/"):
+                by_name.setdefault(prefix + each.name, []).append(each)
+            by_name.setdefault(ALL_WORKLOADS, []).append(each)
     for name in names:
-        if name.lower() not in known:
+        if name.lower() not in by_name:
             raise BadInput(
                 f"--rollout {name}: no Deployment, StatefulSet or DaemonSet has this "
-                f"name{did_you_mean(name, known)}"
+                f"name{did_you_mean(name, by_name)}"
             )
-    return list({each.title: each for name in names for each in known[name.lower()]}.values())
+    return list({each.title: each for name in names for each in by_name[name.lower()]}.values())
 
 
 def _build_rollout(wanted: PodDemand, workload: Workload) -> Rollout:
     spec: Any = workload.template_of.spec
     replicas = workload.replicas
     new = evolve(wanted.template(workload, replicas, "next"), name=f"the new {workload.title}")
-    found = Rollout(workload.title, workload.selector, new, 0, 1)
+    # By default there is no surge pod, and one pod may be unavailable.
+    result = Rollout(workload.title, workload.selector, new, 0, 1)
     if workload.kind == "StatefulSet":
-        return evolve(found, keeps="claims")
+        return evolve(result, keeps="claims")
     if workload.kind == "DaemonSet":
         surges = resolve_max_surge(workload.template_of, 1) > 0
-        return evolve(found, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
+        return evolve(result, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
     if spec.strategy.type != "RollingUpdate":
-        return evolve(found, max_unavailable=replicas)
-    steps = ResolvedStrategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
-    return evolve(found, max_surge=steps.max_surge, max_unavailable=steps.max_unavailable)
+        return evolve(result, max_unavailable=replicas)
+    limits = ResolvedStrategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
+    return evolve(result, max_surge=limits.max_surge, max_unavailable=limits.max_unavailable)

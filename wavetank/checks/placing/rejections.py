@@ -22,22 +22,25 @@ from wavetank.model.api.pod import Pod
 def describe_rejection(title: str, creation: PodCreationResult) -> str:
     """Return the reason why a workload, or a Pod, with this title does not get all its pods."""
     lacking = format_count(creation.wanted - creation.admitted, "pod")
-    what = title if title.startswith("Pod ") else f"{lacking} of {title}"
-    return f"the API server rejects {what}: {creation.rejections[0].message}"
+    subject = title if title.startswith("Pod ") else f"{lacking} of {title}"
+    return f"the API server rejects {subject}: {creation.rejections[0].message}"
 
 
 def find_rejected_replacement(wanted: PodDemand, pods: Sequence[Pod]) -> str:
     """Return why one of these pods is not replaced after all of them are gone, or ""."""
     quotas = wanted.creator.quotas
-    change = Counter(quotas.total_of(map(wanted.as_admitted, pods), -1))
+    # The factor -1 releases the quota that the old pods used.
+    usage_change = Counter(quotas.total_of(map(wanted.as_admitted, pods), -1))
     for pod in pods:
         replacement, reason = wanted.replacement_of(pod)
-        if not reason and (rejection := quotas.find_replacement_rejection(replacement, change)):
+        if not reason and (
+            rejection := quotas.find_replacement_rejection(replacement, usage_change)
+        ):
             reason = rejection.message
         if reason:
             title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             return f"the API server rejects the replacement of {title}: {reason}"
-        change.update(quotas.usage_of(replacement))
+        usage_change.update(quotas.usage_of(replacement))
     return ""
 
 
@@ -78,9 +81,11 @@ def find_rollout_rejections(
     quotas, (pod, reason) = wanted.creator.quotas, wanted.new_pod(workload)
     if not (reason or workload.namespace in quotas.by_namespace):
         return
-    old = list(map(wanted.as_admitted, wanted.pods_of(workload)))
+    old_pods = list(map(wanted.as_admitted, wanted.pods_of(workload)))
     if workload.kind == "DaemonSet":
-        replicas = len(old) + sum(step.group.name == workload.title for step in wanted.daemon_steps)
+        replicas = len(old_pods) + sum(
+            step.group.name == workload.title for step in wanted.daemon_steps
+        )
     else:
         replicas = workload.replicas
     if not replicas:
@@ -90,14 +95,17 @@ def find_rollout_rejections(
         return
     if workload.kind == "Deployment":
         for rejection in quotas.find_rejections([replica_set_of(workload.template_of)])[:1]:
-            what = f"the new ReplicaSet of {workload.title}"
-            yield f"the API server rejects {what}: {rejection.message}"
+            subject = f"the new ReplicaSet of {workload.title}"
+            yield f"the API server rejects {subject}: {rejection.message}"
             return
-    old += [pod] * (replicas - len(old))
+    # Count the pods that the workload lacks as if they existed already.
+    old_pods += [pod] * (replicas - len(old_pods))
     kept_at_first = max(0, replicas - rollout.max_unavailable)
     kept_at_last = 0 if rollout.max_unavailable else 1
-    for new, kept in ((1, kept_at_first), (replicas, kept_at_last)):
-        for rejection in quotas.find_rejections([pod], new, quotas.total_of(old[kept:], -1))[:1]:
+    for new_count, kept in ((1, kept_at_first), (replicas, kept_at_last)):
+        for rejection in quotas.find_rejections(
+            [pod], new_count, quotas.total_of(old_pods[kept:], -1)
+        )[:1]:
             if kept:
                 yield rollout.sentence()
             yield f"the API server rejects a new pod of {workload.title}: {rejection.message}"

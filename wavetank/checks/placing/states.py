@@ -1,7 +1,8 @@
 """The objects of a simulated cluster, as the input of a feasibility question.
 
-An invariant asks after every step, and most steps change nothing that placement depends on. Such
-details are left out, and equal objects are shared, so that results can be cached by identity.
+An invariant may ask such a question after every step, and most steps change nothing that placement
+depends on. Irrelevant fields are left out, and equal objects are shared, so that results can be
+cached by identity.
 """
 
 from __future__ import annotations
@@ -26,12 +27,13 @@ _PLACEMENT_KINDS = tuple(kind for kind in KINDS if kind not in _IGNORED_KINDS)
 def placement_inputs(state: Queries) -> tuple[tuple[KubeObject, ...], ...]:
     """Return the objects that placement reads, by kind. Equal tuples are mostly the same object."""
     return tuple(
-        [_strip_objects(found) for kind in _PLACEMENT_KINDS if (found := state._list(kind))]
+        [_strip_objects(objects) for kind in _PLACEMENT_KINDS if (objects := state._list(kind))]
     )
 
 
 @lru_cache(20_000)
 def _intern_value(value: Any) -> Any:
+    """Return the first cached value that equals this one, so that equal values are shared."""
     return value
 
 
@@ -42,6 +44,7 @@ def _strip_objects(objects: tuple[Any, ...]) -> tuple[KubeObject, ...]:
 
 @memoize_recent_calls(1000)
 def _intern_by_identity(*objects: KubeObject) -> tuple[KubeObject, ...]:
+    """Return one shared tuple for recent calls with the very same objects."""
     return objects
 
 

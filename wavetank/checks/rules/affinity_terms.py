@@ -45,7 +45,12 @@ GENERATED_LABELS = frozenset(
 
 
 class SchedulingRule(NamedTuple):
-    """A rule: its ``kind`` and ``path``, and the pods that it means. No ``namespaces``: any."""
+    """An affinity term, an anti-affinity term or a topology spread constraint.
+
+    - ``kind``: its description, such as ``required podAffinity``.
+    - ``path``: its field path in the manifest.
+    - ``selector``, ``namespaces``: the pods that it refers to. No namespaces means any.
+    """
 
     kind: str
     path: str
@@ -56,29 +61,34 @@ class SchedulingRule(NamedTuple):
 def _scheduling_rules(workload: Workload) -> Iterator[SchedulingRule]:
     pod, path = representative_pod(workload.template_of), pod_spec_path(workload)
     assert pod is not None
-    for nth, spread in enumerate(pod.spec.topology_spread_constraints):
-        at = f"{path}.topologySpreadConstraints[{nth}]"
+    for index, spread in enumerate(pod.spec.topology_spread_constraints):
+        rule_path = f"{path}.topologySpreadConstraints[{index}]"
         yield SchedulingRule(
-            "topology spread constraint", at, spread.label_selector, (workload.namespace,)
+            "topology spread constraint", rule_path, spread.label_selector, (workload.namespace,)
         )
     if (affinity := pod.spec.affinity) is None:
         return
 
-    def rule(kind: str, at: str, term: PodAffinityTerm) -> SchedulingRule:
-        spaces = term.namespaces or (workload.namespace,)
+    def rule(kind: str, rule_path: str, term: PodAffinityTerm) -> SchedulingRule:
+        namespaces = term.namespaces or (workload.namespace,)
         return SchedulingRule(
-            kind, at, term.label_selector, () if "namespaceSelector" in term.rest else spaces
+            kind,
+            rule_path,
+            term.label_selector,
+            () if "namespaceSelector" in term.rest else namespaces,
         )
 
     for name, rules in (
         ("podAffinity", affinity.pod_affinity),
         ("podAntiAffinity", affinity.pod_anti_affinity),
     ):
-        at = f"{path}.affinity.{name}.%sDuringSchedulingIgnoredDuringExecution[%d]"
-        for nth, term in enumerate(rules.required if rules else ()):
-            yield rule(f"required {name}", at % ("required", nth), term)
-        for nth, each in enumerate(rules.preferred if rules else ()):
-            yield rule(f"preferred {name}", at % ("preferred", nth), each.pod_affinity_term)
+        rule_path = f"{path}.affinity.{name}.%sDuringSchedulingIgnoredDuringExecution[%d]"
+        for index, term in enumerate(rules.required if rules else ()):
+            yield rule(f"required {name}", rule_path % ("required", index), term)
+        for index, each in enumerate(rules.preferred if rules else ()):
+            yield rule(
+                f"preferred {name}", rule_path % ("preferred", index), each.pod_affinity_term
+            )
 
 
 @memoize_last_call
@@ -92,20 +102,26 @@ def _labels_by_namespace(manifests: Manifests) -> dict[str, dict[FrozenMap[str, 
 def _required_labels(selector: LabelSelector | None) -> dict[str, str]:
     """Return the labels that the selector requires, with the first of several values."""
     expressions = selector.match_expressions if selector else ()
-    wanted = {each.key: each.values[0] for each in expressions if each.operator == "In"}
-    return wanted | dict(selector.match_labels if selector else {})
+    required = {each.key: each.values[0] for each in expressions if each.operator == "In"}
+    return required | dict(selector.match_labels if selector else {})
 
 
 def _selects_nothing(manifests: Manifests, workload: Workload, rule: SchedulingRule) -> bool:
     if rule.selector is None:
         return True
     keys = {*rule.selector.match_labels, *(each.key for each in rule.selector.match_expressions)}
-    is_own = workload.namespace in (rule.namespaces or (workload.namespace,))
-    if keys & GENERATED_LABELS or (is_own and matches(rule.selector, workload.labels)):
+    includes_own_namespace = workload.namespace in (rule.namespaces or (workload.namespace,))
+    if keys & GENERATED_LABELS or (
+        includes_own_namespace and matches(rule.selector, workload.labels)
+    ):
         return False
-    known = _labels_by_namespace(manifests)
-    every = (labels for space in rule.namespaces or known for labels in known.get(space, ()))
-    return not any(matches(rule.selector, labels) for labels in every)
+    by_namespace = _labels_by_namespace(manifests)
+    all_labels = (
+        labels
+        for namespace in rule.namespaces or by_namespace
+        for labels in by_namespace.get(namespace, ())
+    )
+    return not any(matches(rule.selector, labels) for labels in all_labels)
 
 
 def check_affinity_terms(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -119,31 +135,35 @@ def check_affinity_terms(manifests: Manifests) -> Iterator[ManifestFinding]:
 def _report_unmatched_rule(
     manifests: Manifests, workload: Workload, rule: SchedulingRule
 ) -> Iterator[ManifestFinding]:
-    wanted, owner = _required_labels(rule.selector), workload.template_of
+    required, owner = _required_labels(rule.selector), workload.template_of
     candidates = (workload, *all_pod_sources(manifests))
-    near = next((each for each in candidates if labels_nearly_match(wanted, each.labels)), None)
-    labels = ", ".join(f"{key}={value}" for key, value in wanted.items())
+    closest = next(
+        (each for each in candidates if labels_nearly_match(required, each.labels)), None
+    )
+    labels = ", ".join(f"{key}={value}" for key, value in required.items())
     selects = f"selects {labels or 'labels'}, which no pod in the manifests has"
     fix = "make its labelSelector match the labels of the intended pods"
     if rule.selector is None:
         selects = "has no labelSelector, and so selects no pod"
-    elif near is not None and matches(rule.selector, near.labels):
+    elif closest is not None and matches(rule.selector, closest.labels):
         selects = f"looks for {labels} in namespace {', '.join(rule.namespaces)} only"
-        fix = f"add {near.namespace} to the term's namespaces"
-    details = () if near is None else (describe_labels(near),)
-    is_certain = near is not None or rule.selector is None
-    is_own = rule.selector is None or near is workload or rule.kind.startswith("topology")
-    missing = "" if is_own else f"Pod {''.join(rule.namespaces[:1])}/"
+        fix = f"add {closest.namespace} to the term's namespaces"
+    details = () if closest is None else (describe_labels(closest),)
+    is_certain = closest is not None or rule.selector is None
+    targets_own_pods = (
+        rule.selector is None or closest is workload or rule.kind.startswith("topology")
+    )
+    missing = "" if targets_own_pods else f"Pod {''.join(rule.namespaces[:1])}/"
     if rule.kind == "required podAffinity":
         if getattr(owner.status, "ready_replicas", 0) and not manifests.of_kind("Pod"):
             return  # its pods were scheduled, next to pods that the dump lacks
         is_certain = is_certain or bool(manifests.of_kind("Node"))
-        unless = "" if is_certain else ", unless such a pod already runs in the cluster"
-        small = with_capped_replicas(owner, 1)
+        caveat = "" if is_certain else ", unless such a pod already runs in the cluster"
+        one_replica = with_capped_replicas(owner, 1)
         yield ManifestFinding(
             AFFINITY_UNSATISFIABLE,
             (
-                f"the {rule.kind} of {workload.title} {selects}: its pods stay Pending{unless}",
+                f"the {rule.kind} of {workload.title} {selects}: its pods stay Pending{caveat}",
                 *details,
             ),
             fix,
@@ -155,17 +175,17 @@ def _report_unmatched_rule(
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
                 (),
-                (step_from_actions(Apply(kind_and_key_of(small))), *fair_rounds(1)),
+                (step_from_actions(Apply(kind_and_key_of(one_replica))), *fair_rounds(1)),
                 FailureReason.UNSCHEDULABLE,
-                {"edits": (small,)},
+                {"edits": (one_replica,)},
             ),
         )
         return
     is_about_itself = (
-        is_certain or rule.kind.startswith("topology") or _shares_labels(workload, wanted)
+        is_certain or rule.kind.startswith("topology") or _shares_labels(workload, required)
     )
     matters = is_about_itself and (
-        workload.replicas > 1 or workload.scaled_by or near not in (None, workload)
+        workload.replicas > 1 or workload.scaled_by or closest not in (None, workload)
     )
     yield ManifestFinding(
         SCHEDULING_RULE_INEFFECTIVE,
@@ -181,8 +201,8 @@ def _report_unmatched_rule(
     )
 
 
-def _shares_labels(workload: Workload, wanted: Mapping[str, str]) -> bool:
-    return any(workload.labels.get(key) == value for key, value in wanted.items())
+def _shares_labels(workload: Workload, required: Mapping[str, str]) -> bool:
+    return any(workload.labels.get(key) == value for key, value in required.items())
 
 
 FINDING_TYPES = (AFFINITY_UNSATISFIABLE, SCHEDULING_RULE_INEFFECTIVE)

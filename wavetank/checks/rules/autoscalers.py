@@ -1,6 +1,4 @@
-"""Checks for HorizontalPodAutoscalers that cannot measure their target or have no range to
-scale.
-"""
+"""Checks for HorizontalPodAutoscalers that cannot measure their target or cannot scale."""
 
 from __future__ import annotations
 
@@ -45,10 +43,10 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the reasons why autoscalers cannot scale."""
     scaled = {(each.namespace, each.scaled_by): each for each in top_level_workloads(manifests)}
     admission = AdmissionPolicy(manifests)
-    firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
+    first_by_target: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
-        meta, spec, to = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
-        first = firsts.setdefault((meta.namespace, to.kind, to.name), scaler)
+        meta, spec, ref = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
+        first = first_by_target.setdefault((meta.namespace, ref.kind, ref.name), scaler)
         target = scaled.get((meta.namespace, meta.name))
         if target is not None and first is not scaler:
             yield _report_shared_target(first, scaler, target)
@@ -73,7 +71,7 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
 def _report_shared_target(
     first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target: Workload
 ) -> ManifestFinding:
-    alone = _overload_experiment(other, target)
+    overload = _overload_experiment(other, target)
     return ManifestFinding(
         HPA_OVERLAP,
         (
@@ -82,7 +80,7 @@ def _report_shared_target(
         ),
         "use one HorizontalPodAutoscaler with all the metrics",
         about=kind_and_key_of(other),
-        experiment=evolve(alone, objects=(*alone.objects, first)),
+        experiment=evolve(overload, objects=(*overload.objects, first)),
     )
 
 
@@ -90,20 +88,23 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
     """Check each metric. Utilization can be computed only if every container has a request."""
     for metric in scaler.spec.metrics:
         source = metric.get("resource") or metric.get("containerResource") or {}
-        resource, wanted, only = (
+        resource, metric_target, container_name = (
             source.get("name", ""),
             source.get("target") or {},
             source.get("container"),
         )
         sidecars = (each for each in target.spec.init_containers if each.restart_policy == "Always")
         measured = [
-            each for each in (*target.spec.containers, *sidecars) if only in (None, each.name)
+            each
+            for each in (*target.spec.containers, *sidecars)
+            if container_name in (None, each.name)
         ]
         if not measured:
             yield ManifestFinding(
                 HPA_METRIC_UNAVAILABLE,
                 (
-                    f"{kind_and_key_of(scaler)} measures container {only}, which {target.title} "
+                    f"{kind_and_key_of(scaler)} measures container "
+                    f"{container_name}, which {target.title} "
                     "does not have",
                 ),
                 "set the metric's container to an existing one, such as "
@@ -113,7 +114,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             )
         pod_resources = target.spec.resources
         if (
-            only is None
+            container_name is None
             and pod_resources is not None
             and resource in (*pod_resources.requests, *pod_resources.limits)
         ):
@@ -121,7 +122,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
         without_request = [
             each.name for each in measured if resource not in (*each.requests, *each.limits)
         ]
-        if resource and "averageUtilization" in wanted and without_request:
+        if resource and "averageUtilization" in metric_target and without_request:
             meta = scaler.metadata
             effect = " on that metric, and never down" * (len(scaler.spec.metrics) > 1)
             yield ManifestFinding(
@@ -140,17 +141,17 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
 
 
 def _overload_experiment(
-    scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu"
+    scaler: HorizontalPodAutoscaler, target: Workload, resource: str = "cpu"
 ) -> Experiment:
     """Return an experiment in which the minimum replicas get far more load than they can handle."""
     obj = with_capped_replicas(target.as_scaled, scaler.spec.min_replicas)
-    busy = evolve(
+    overloaded = evolve(
         obj,
         metadata=evolve(
-            obj.metadata, annotations=FrozenMap({f"{LOAD_ANNOTATION_PREFIX}{of}": "1T"})
+            obj.metadata, annotations=FrozenMap({f"{LOAD_ANNOTATION_PREFIX}{resource}": "1T"})
         ),
     )
-    return Experiment(hpa_scales_up_under_load, (busy, scaler), whole=True)
+    return Experiment(hpa_scales_up_under_load, (overloaded, scaler), whole=True)
 
 
 FINDING_TYPES = (HPA_METRIC_UNAVAILABLE, HPA_FIXED_REPLICAS, HPA_OVERLAP)

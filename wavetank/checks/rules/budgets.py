@@ -62,29 +62,34 @@ PDB_OVERLAP = FindingType(
 
 def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield each problem of the budgets once."""
-    guards: dict[str, list[Any]] = {}
+    budgets_by_title: dict[str, list[Any]] = {}
     for budget in manifests.of_kind("PodDisruptionBudget"):
-        guarded = selected_workloads(manifests, budget)
-        for workload in guarded:
-            guards.setdefault(workload.title, []).append(budget)
-        if owning_custom_resource(budget) and _input_has_all_pods(manifests, budget, guarded):
+        selected = selected_workloads(manifests, budget)
+        for workload in selected:
+            budgets_by_title.setdefault(workload.title, []).append(budget)
+        if owning_custom_resource(budget) and _blocks_drains_of_known_pods(
+            manifests, budget, selected
+        ):
             yield _report_operator_managed_pdb(budget)
-        elif not guarded:
+        elif not selected:
             yield from _check_empty_selection(manifests, budget)
-        elif all(each.kind != "DaemonSet" for each in guarded):  # a drain skips DaemonSet pods
+        elif all(each.kind != "DaemonSet" for each in selected):  # a drain skips DaemonSet pods
             yield from _check_allowed_disruptions(
-                budget, [_with_min_replicas(manifests, w) for w in guarded if w.kind != "CronJob"]
+                budget, [_with_min_replicas(manifests, w) for w in selected if w.kind != "CronJob"]
             )
     for workload in top_level_workloads(manifests):
-        if len(guards.get(workload.title, ())) > 1:
-            yield _report_overlap(workload, guards[workload.title])
+        if len(budgets_by_title.get(workload.title, ())) > 1:
+            yield _report_overlap(workload, budgets_by_title[workload.title])
 
 
-def _input_has_all_pods(manifests: Manifests, budget: Any, guarded: Sequence[Workload]) -> bool:
-    space, selector = budget.metadata.namespace, budget.spec.selector
+def _blocks_drains_of_known_pods(
+    manifests: Manifests, budget: Any, selected: Sequence[Workload]
+) -> bool:
+    """Return whether the budget selects pods of the input, and allows none to be evicted."""
+    namespace, selector = budget.metadata.namespace, budget.spec.selector
     pods = (each.metadata for each in manifests.of_kind("Pod"))
-    count = sum(each.namespace == space and matches(selector, each.labels) for each in pods)
-    owned = _as_owned_pods(guarded) or [OwnedPods("", count, None)]
+    count = sum(each.namespace == namespace and matches(selector, each.labels) for each in pods)
+    owned = _as_owned_pods(selected) or [OwnedPods("", count, None)]
     return any(each.pods for each in owned) and blocks_drains(budget, owned)
 
 
@@ -139,18 +144,18 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
         for pod in manifests.of_kind("Pod")
     ):
         return
-    near = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
+    closest = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
     budgets = manifests.of_kind("PodDisruptionBudget")
-    guarded = {each.title for other in budgets for each in selected_workloads(manifests, other)}
+    selected = {each.title for other in budgets for each in selected_workloads(manifests, other)}
     servers = [each for each in top_level_workloads(manifests) if each.kind != "Job"]
-    is_spare = bool(guarded) and all(each.title in guarded for each in near or servers)
+    is_spare = bool(selected) and all(each.title in selected for each in closest or servers)
     yield ManifestFinding(
         PDB_SELECTS_NO_PODS,
         (
             "the selector of "
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
             "pods in these manifests, so it would protect none",
-            *map(describe_labels, near),
+            *map(describe_labels, closest),
         ),
         "remove it" if is_spare else "make its selector match the labels of the pod template",
         Severity.NOTE if is_spare else Severity.WARNING,
@@ -158,26 +163,26 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
         meant=find_intended_workload(manifests, budget, selector.match_labels if selector else {}),
         about=kind_and_key_of(budget),
         experiment=Experiment(
-            pdb_selects_at_least_one_pod, (budget, *(each.template_of for each in near))
+            pdb_selects_at_least_one_pod, (budget, *(each.template_of for each in closest))
         ),
     )
 
 
-def _as_owned_pods(guarded: Sequence[Workload]) -> list[OwnedPods]:
-    return [OwnedPods(each.kind, each.replicas, each.replicas) for each in guarded]
+def _as_owned_pods(selected: Sequence[Workload]) -> list[OwnedPods]:
+    return [OwnedPods(each.kind, each.replicas, each.replicas) for each in selected]
 
 
 def _check_allowed_disruptions(
-    budget: Any, guarded: Sequence[Workload]
+    budget: Any, selected: Sequence[Workload]
 ) -> Iterator[ManifestFinding]:
     """Report a budget that allows no disruption with all pods healthy, or lets all be evicted."""
     if (
-        compute_budget_status(budget, _as_owned_pods(guarded)) is None
+        compute_budget_status(budget, _as_owned_pods(selected)) is None
     ):  # a Job has no scale, but its pods come to an end
-        guarded = [each for each in guarded if each.kind != "Job"] or guarded
-    expected, owned = sum(each.replicas for each in guarded), _as_owned_pods(guarded)
+        selected = [each for each in selected if each.kind != "Job"] or selected
+    expected, owned = sum(each.replicas for each in selected), _as_owned_pods(selected)
     status = compute_budget_status(budget, owned)
-    least, limit = budget.spec.min_available, describe_limit(budget)
+    min_available, limit = budget.spec.min_available, describe_limit(budget)
     desired = status.desired_healthy if status is not None and status.expected_pods else None
     if expected > 1 and desired == 0:
         yield ManifestFinding(
@@ -190,45 +195,50 @@ def _check_allowed_disruptions(
             Severity.WARNING,
             about=kind_and_key_of(budget),
             experiment=Experiment(
-                pdb_does_not_allow_evicting_all_pods, (*(w.as_scaled for w in guarded), budget)
+                pdb_does_not_allow_evicting_all_pods, (*(w.as_scaled for w in selected), budget)
             ),
         )
     if expected == 0 or not blocks_drains(budget, owned):
         return
     meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
-    of = " and ".join(each.title for each in guarded[:3]) + (
-        f" and {format_count(len(guarded) - 3, 'other')}" if len(guarded) > 3 else ""
+    owners = " and ".join(each.title for each in selected[:3]) + (
+        f" and {format_count(len(selected) - 3, 'other')}" if len(selected) > 3 else ""
     )
     healthy = "is healthy" if expected == 1 else "are healthy"
-    where = "its node" if expected == 1 else "any node that runs one of them"
-    more = f", or run more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
-    suggestion = ALLOW_ONE_DISRUPTION_ADVICE + more
-    if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
+    which_nodes = "its node" if expected == 1 else "any node that runs one of them"
+    alternative = (
+        f", or run more than {format_count(min_available, 'replica')}"
+        if isinstance(min_available, int)
+        else ""
+    )
+    suggestion = ALLOW_ONE_DISRUPTION_ADVICE + alternative
+    if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in selected) and desired is None:
         suggestion = INTEGER_BUDGET_ADVICE
     yield ManifestFinding(
         DRAIN_BLOCKED,
         (
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) "
-            f"allows 0 disruptions although {pods} of {of} {healthy}: a drain of {where} never "
+            f"allows 0 disruptions although {pods} of {owners} "
+            f"{healthy}: a drain of {which_nodes} never "
             "completes",
             *(
                 f"HorizontalPodAutoscaler {w.scaled_by} scales down to this replica count under "
                 "low load"
-                for w in guarded
+                for w in selected
                 if w.scaled_by
             ),
         ),
         suggestion,
         about=kind_and_key_of(budget),
-        mentions=tuple(each.kind_and_key for each in guarded),
+        mentions=tuple(each.kind_and_key for each in selected),
         blames=(
             next(iter(disruption_limit_fields(budget)), "neither"),
-            *("minReplicas" for each in guarded if each.scaled_by and least),
+            *("minReplicas" for each in selected if each.scaled_by and min_available),
         ),
         experiment=Experiment(
             planned_node_drain_completes,
-            (*(each.as_scaled for each in guarded), budget),
+            (*(each.as_scaled for each in selected), budget),
             (drain_first_node,),
             whole=True,
         ),

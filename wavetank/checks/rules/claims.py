@@ -112,37 +112,37 @@ def _missing_volume_name(manifests: Manifests, claim: PersistentVolumeClaim) -> 
 
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Return why the claim cannot bind, or "" if it may bind or the input does not tell."""
-    wanted, name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
-    known = [each.metadata.name for each in manifests.of_kind("PersistentVolume")]
+    class_name, name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
+    volume_names = [each.metadata.name for each in manifests.of_kind("PersistentVolume")]
     is_bound, has_storage = (
         claim.status.phase == "Bound",
-        known or manifests.of_kind("StorageClass"),
+        volume_names or manifests.of_kind("StorageClass"),
     )
-    if name and name not in known and has_storage and not is_bound:
+    if name and name not in volume_names and has_storage and not is_bound:
         return f"PersistentVolume {name} is not in the manifests"
-    if wanted is None or is_bound or name:
+    if class_name is None or is_bound or name:
         return ""
     classes = {each.metadata.name: each for each in manifests.of_kind("StorageClass")}
-    of_class = classes.get(wanted)
-    if wanted and of_class is not None and of_class.provisioner != NO_PROVISIONER:
+    storage_class = classes.get(class_name)
+    if class_name and storage_class is not None and storage_class.provisioner != NO_PROVISIONER:
         return ""
     volumes = [
         each
         for each in manifests.of_kind("PersistentVolume")
-        if storage_class_name_of(each) == wanted
+        if storage_class_name_of(each) == class_name
     ]
     is_whole_cluster = classes and manifests.of_kind("Node")
     is_manual = any("csi" not in each.spec.rest for each in volumes)
-    if wanted and of_class is None and not is_whole_cluster and not is_manual:
+    if class_name and storage_class is None and not is_whole_cluster and not is_manual:
         return ""  # the class may exist in the cluster
-    what = f"of class {wanted}" if wanted else "without a class"
+    class_phrase = f"of class {class_name}" if class_name else "without a class"
     if not volumes:
-        if wanted and of_class is None:
-            return f"StorageClass {wanted} does not exist (found: {', '.join(classes)})"
-        return f"no PersistentVolume {what} exists, and no provisioner creates one"
-    asked = claim.spec.resources.requests.get("storage", 0)
-    if all(each.spec.capacity.get("storage", 0) < asked for each in volumes):
-        return f"no PersistentVolume {what} is large enough"
+        if class_name and storage_class is None:
+            return f"StorageClass {class_name} does not exist (found: {', '.join(classes)})"
+        return f"no PersistentVolume {class_phrase} exists, and no provisioner creates one"
+    requested = claim.spec.resources.requests.get("storage", 0)
+    if all(each.spec.capacity.get("storage", 0) < requested for each in volumes):
+        return f"no PersistentVolume {class_phrase} is large enough"
     return ""
 
 
@@ -176,6 +176,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         if is_pinned_to_node(spec) or affinity_of(spec):
             continue  # its pods share a node
         is_chart, caveats = release_index_of(manifests).is_chart(workload.template_of), []
+        # A chart is installed in many clusters, and some of their StorageClasses attach volumes.
         assumes = Assumption.ATTACHED.unless(
             is_chart  # some of its users' classes do
             or any(
@@ -199,8 +200,10 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
-        steps = ResolvedStrategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
-        if steps.max_unavailable == 0:
+        limits = ResolvedStrategy.of(
+            workload.replicas, strategy.max_surge, strategy.max_unavailable
+        )
+        if limits.max_unavailable == 0:
             yield ManifestFinding(
                 VOLUME_BLOCKS_ROLLOUT,
                 (
@@ -265,11 +268,13 @@ def _needs_volume_detach(
     eligible = [n for n in nodes if all(n.metadata.labels.get(k) == v for k, v in selector)]
     if (nodes and len(eligible) < 2) or (affinity is not None and affinity.pod_affinity):
         return False
-    manual = {storage_class_name_of(volume) for volume in manifests.of_kind("PersistentVolume")}
+    manual_classes = {
+        storage_class_name_of(volume) for volume in manifests.of_kind("PersistentVolume")
+    }
 
     def is_attached(claim: PersistentVolumeClaim) -> bool:
         name = storage_class_name_of(claim)
-        if name == "" or name in manual or claim.spec.rest.get("volumeName"):
+        if name == "" or name in manual_classes or claim.spec.rest.get("volumeName"):
             return False
         return name is not None or not (
             manifests.unread or manifests.extent in _EXTENTS_WITHOUT_CLUSTER
@@ -300,10 +305,10 @@ def _second_pod_experiment(
 ) -> Experiment:
     """Return an experiment in which one pod has the volumes and the next goes to another node."""
 
-    def elsewhere(plane: ControlPlane) -> list[Action]:
+    def cordon_used_nodes(plane: ControlPlane) -> list[Action]:
         return [Cordon(pod.spec.node_name) for pod in plane.objects(Pod.kind)]
 
-    fresh = [
+    unbound_claims = [
         PersistentVolumeClaim(
             ObjectMeta(each.metadata.name, each.metadata.namespace),
             PersistentVolumeClaimSpec(
@@ -315,10 +320,10 @@ def _second_pod_experiment(
         for each in claims
     ]
     owner = with_capped_replicas(workload.template_of, 1)
-    steps = (elsewhere, step_from_actions(action))
+    steps = (cordon_used_nodes, step_from_actions(action))
     return Experiment(
         workload_pods_are_created_and_scheduled,
-        (DEFAULT_STORAGE_CLASS, *fresh, owner),
+        (DEFAULT_STORAGE_CLASS, *unbound_claims, owner),
         steps,
         FailureReason.NOT_ATTACHED,
     )

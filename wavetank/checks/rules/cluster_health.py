@@ -44,15 +44,15 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
     for each in find_failing_containers(manifests):
         workload = workload_of(manifests, each.pod)
         groups.setdefault((workload, each.name, each.why), []).append(each)
-    for (workload, name, why), alike in groups.items():
-        worst = max(alike, key=lambda each: each.restarts)
-        again = f", {format_count(worst.restarts, 'restart')}" if worst.restarts else ""
+    for (workload, name, why), containers in groups.items():
+        worst = max(containers, key=lambda each: each.restarts)
+        restarts = f", {format_count(worst.restarts, 'restart')}" if worst.restarts else ""
         last = f", last terminated with {worst.last}" if worst.last else ""
-        pods = format_count(len(alike), "pod")
-        of = f"{pods} of {workload}" if workload != kind_and_key_of(worst.pod) else workload
+        pods = format_count(len(containers), "pod")
+        subject = f"{pods} of {workload}" if workload != kind_and_key_of(worst.pod) else workload
         yield ManifestFinding(
             CONTAINERS_FAILING,
-            (f"container {name} of {of}: {why}{again}{last}",),
+            (f"container {name} of {subject}: {why}{restarts}{last}",),
             OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
             subject=name,
             about=kind_and_key_of(worst.pod),
@@ -79,11 +79,11 @@ def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 else condition.status == "True"
             )
             if is_bad:
-                what = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
+                problem = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
                 message = condition.message
                 yield ManifestFinding(
                     NODE_UNHEALTHY,
-                    (f"Node {node.metadata.name} {what}" + (f": {message}" if message else ""),),
+                    (f"Node {node.metadata.name} {problem}" + (f": {message}" if message else ""),),
                     "inspect it with kubectl describe node; the simulation assumes that it is "
                     "healthy",
                     Severity.WARNING,

@@ -67,8 +67,9 @@ OBSERVATION_STEPS = (*wait_seconds(30) * 6, *wait_seconds(600) * 3, *wait_second
 
 
 def check_container_behaviour(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield the suspected findings with their experiments. Raises ``BadInput`` for a bad
-    annotation.
+    """Yield the suspected findings with their experiments.
+
+    Raises ``BadInput`` for an invalid behaviour annotation.
     """
     places = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
     for workload in all_pod_sources(manifests):
@@ -103,23 +104,24 @@ def _check_declared_behaviour(
             ),
         )
         return
-    causes, declared = {}, behaviours.values()
+    fix_by_cause, declared = {}, behaviours.values()
     if any(each.liveness_probe or startup_probe(each) for each in workload.spec.containers):
-        causes["by its liveness or startup probe"] = (
+        fix_by_cause["by its liveness or startup probe"] = (
             "add a startupProbe that covers the startup time, or probe an open port with a longer "
             "timeoutSeconds"
         )
     if any(each.memory or each.leaks for each in declared):
-        causes["for lack of memory"] = "raise the memory limit if it is OOMKilled"
-    if not causes or any(each.ends_after is not None or each.binds for each in declared):
-        causes["by its own exit"] = "keep it running, or use a Job"
+        fix_by_cause["for lack of memory"] = "raise the memory limit if it is OOMKilled"
+    if not fix_by_cause or any(each.ends_after is not None or each.binds for each in declared):
+        fix_by_cause["by its own exit"] = "keep it running, or use a Job"
     yield ManifestFinding(
         CONTAINERS_KILLED,
         (
-            f"a container of {workload.title} is stopped {' or '.join(causes)} when it behaves as "
+            f"a container of {workload.title} is stopped "
+            f"{' or '.join(fix_by_cause)} when it behaves as "
             "its annotation declares",
         ),
-        "; ".join(causes.values()),
+        "; ".join(fix_by_cause.values()),
         about=kind_and_key_of(owner),
         experiment=Experiment(
             healthy_container_does_not_restart_loop, (owner,), OBSERVATION_STEPS, "", settings
@@ -133,7 +135,7 @@ def _check_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
         if 0 < limit < MIN_MEMORY_BYTES:
-            uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
+            settings = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
             yield ManifestFinding(
                 CONTAINERS_KILLED,
                 (
@@ -143,7 +145,7 @@ def _check_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
                 "write the memory limit in Mi or Gi: the suffix m means a thousandth of a byte",
                 about=kind_and_key_of(owner),
                 experiment=Experiment(
-                    healthy_container_does_not_restart_loop, (owner,), fair_rounds(6), "", uses
+                    healthy_container_does_not_restart_loop, (owner,), fair_rounds(6), "", settings
                 ),
             )
 
@@ -173,6 +175,7 @@ def _check_progress_deadline(
             experiment=Experiment(
                 deployment_slow_start_meets_progress_deadline,
                 (owner,),
+                # The first round takes 10 seconds, so this waits until 1 second past the deadline.
                 (*fair_rounds(1), *wait_seconds(max(deadline - 9, 1))),
                 settings={"behaviours": FrozenMap(behaviours), "warm_up": 0},
             ),

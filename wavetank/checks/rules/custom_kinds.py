@@ -67,7 +67,7 @@ _SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Sev
 _DEVICE_CLAIM_KINDS = ("ResourceClaim.resource.k8s.io", "ResourceClaimTemplate.resource.k8s.io")
 
 _REMOVED_FIELD_SUFFIXES = ("].metadata.type",)
-"""The ends of the field paths that older versions of an operator accept: here, of KEDA."""
+"""The ends of the field paths that only older versions of an operator (KEDA) accept."""
 
 WARM_UP_ROUNDS = 6
 
@@ -88,7 +88,10 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Report the resources that evidently have pods: undecided if those matter, else a note."""
+    """Report the custom resources that evidently have pods which are not simulated.
+
+    The finding is undecided if those pods can change the verdict, and otherwise a note.
+    """
     owners = {
         f"{owner.kind} {obj.metadata.namespace}/{owner.name}"
         for obj in manifests.objects
@@ -100,9 +103,9 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
         if may_be_run or resource.title in owners:
             continue
         if kind in _DEVICE_CLAIM_KINDS and kind in manifests.skipped:
-            story, path, stake = "asks for devices, which are not simulated", "", "placement"
+            problem, path, affected = "asks for devices, which are not simulated", "", "placement"
         elif path := find_pod_field(resource):
-            story, stake = (
+            problem, affected = (
                 f"has pods ({path}) that are not simulated",
                 _affected_verdict_part(manifests, resource),
             )
@@ -110,9 +113,12 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         yield ManifestFinding(
             CUSTOM_KIND_HAS_PODS,
-            (f"{resource.title} {story}" + (f", and {stake} depends on them" if stake else ""),),
+            (
+                f"{resource.title} {problem}"
+                + (f", and {affected} depends on them" if affected else ""),
+            ),
             f"write an adapter for {kind}, and load it with --with",
-            Severity.UNDECIDED if stake else Severity.NOTE,
+            Severity.UNDECIDED if affected else Severity.NOTE,
             about=resource.title,
             field_path=path,
         )
@@ -148,24 +154,28 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
         surge = owner.metadata.annotations.get(SURGE_PODS_ANNOTATION, "")
         if workload.kind != "Deployment" or not surge.isdecimal():
             continue
-        extra = max(int(surge), workload.replicas if workload.scaled_by else 0)
-        if extra < 2 or estimate_pod_count(config) + extra > MAX_EXPERIMENT_PODS:
+        surge_pods = max(int(surge), workload.replicas if workload.scaled_by else 0)
+        if surge_pods < 2 or estimate_pod_count(config) + surge_pods > MAX_EXPERIMENT_PODS:
             continue  # the rollout of every Deployment is tried with one surge pod
-        fixed = tuple(obj for obj in config.objects if obj.kind != "HorizontalPodAutoscaler")
+        without_autoscalers = tuple(
+            obj for obj in config.objects if obj.kind != "HorizontalPodAutoscaler"
+        )
         checker = Checker.of(
             model, [lookup_invariant(model, "workload_reaches_desired_ready_pods")]
         )
-        run = Run(model, evolve(config, objects=fixed), checker)
+        run = Run(model, evolve(config, objects=without_autoscalers), checker)
+        # If the cluster does not converge even without the surge, the surge cannot be blamed.
         if Run.resume(run).settle():
             return
-        run.follow([Scale(key_of(owner), workload.replicas + extra)])
+        run.follow([Scale(key_of(owner), workload.replicas + surge_pods)])
         reasons = run.findings[0].evidence[2:] if run.settle() else ()
         is_rejected = FailureReason.REJECTED in reasons_in(reasons[:1])
         if reasons and (has_nodes or is_rejected):
             yield ManifestFinding(
                 SURGE_DOES_NOT_FIT,
                 (
-                    f"{workload.title} starts {format_count(extra, 'new pod')} before it stops an "
+                    f"{workload.title} starts "
+                    f"{format_count(surge_pods, 'new pod')} before it stops an "
                     "old one. They do not all fit, so an update is never promoted",
                     *reasons,
                 ),

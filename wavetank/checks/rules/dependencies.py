@@ -73,19 +73,19 @@ MISSING_KEY = FindingType(
 
 def dependencies_of(workload: Workload) -> Iterator[ConfigReference]:
     """Yield the objects without which the workload's pods do not start."""
-    space = workload.namespace
-    pod = Pod(ObjectMeta(workload.name, space), workload.spec)
+    namespace = workload.namespace
+    pod = Pod(ObjectMeta(workload.name, namespace), workload.spec)
     yield from (each for each in config_references(pod) if not each.optional)
     yield from class_references(pod)
     account = pod.spec.rest.get("serviceAccountName") or "default"
     if account != "default":
-        yield ConfigReference(ServiceAccount.kind, f"{space}/{account}")
+        yield ConfigReference(ServiceAccount.kind, f"{namespace}/{account}")
     templates = getattr(workload.template_of.spec, "volume_claim_templates", ())
-    its_own = {(each.get("metadata") or {}).get("name") for each in templates}
+    from_templates = {(each.get("metadata") or {}).get("name") for each in templates}
     for volume in pod.spec.rest.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim")
-        if claim and volume.get("name") not in its_own:
-            yield ConfigReference(PersistentVolumeClaim.kind, f"{space}/{claim['claimName']}")
+        if claim and volume.get("name") not in from_templates:
+            yield ConfigReference(PersistentVolumeClaim.kind, f"{namespace}/{claim['claimName']}")
 
 
 def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -93,10 +93,11 @@ def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     # A missing claim also explains why each of its workloads is unschedulable.
     return merge_similar_findings(
         (
-            number if each.is_a(MISSING_KEY) or _is_missing_claim_finding(each) else each.missing,
+            # The key for merging. A unique index keeps a finding from being merged.
+            index if each.is_a(MISSING_KEY) or _is_missing_claim_finding(each) else each.missing,
             each,
         )
-        for number, each in enumerate(_check_workloads(manifests))
+        for index, each in enumerate(_check_workloads(manifests))
     )
 
 
@@ -190,33 +191,35 @@ def _with_similar_name_hint(
 ) -> ManifestFinding:
     """Name an object with a similar name that no pod uses. For a claim, that is an error."""
     name = needed.key.rpartition("/")[2]
-    prefix, spare = (
+    prefix, unreferenced = (
         needed.name.removesuffix(name),
         declared_names(manifests) - _referenced_objects(manifests),
     )
-    unused = sorted(each.removeprefix(prefix) for each in spare if each.startswith(prefix))
+    unused = sorted(each.removeprefix(prefix) for each in unreferenced if each.startswith(prefix))
     is_claim = needed.kind == PersistentVolumeClaim.kind
-    near = get_close_matches(name, unused, 1, 0.5 if is_claim else 0.85)
-    near = near or [
+    # The last argument is the minimum similarity. It is more lenient for claims.
+    similar = get_close_matches(name, unused, 1, 0.5 if is_claim else 0.85)
+    # Otherwise look for a name that differs only by a last "-suffix".
+    similar = similar or [
         e for e in unused if name.rpartition("-")[0] == e or e.rpartition("-")[0] == name
     ]
-    if not near:
+    if not similar:
         # A cluster that is given with its nodes and its storage has no further claims.
         is_complete = is_claim and manifests.of_kind("Node") and manifests.of_kind(needed.kind)
         return evolve(finding, weight=Severity.WRONG) if is_complete else finding
-    other = prefix + near[0]
+    other = prefix + similar[0]
     source = next((each.source for each in generated_secrets(manifests).get(other, ())), other)
-    is_meant = (
-        get_close_matches(name, near[:1], 1, 0.75)
-        and near[0] not in names_in_custom_resources(manifests)
+    is_intended = (
+        get_close_matches(name, similar[:1], 1, 0.75)
+        and similar[0] not in names_in_custom_resources(manifests)
         and not release_index_of(manifests).are_separate(finding.about, source)
     )
     return evolve(
         finding,
-        story=(f"{finding.story[0]}; did you mean {near[0]!r}, which no pod uses?",),
-        suggestion=f"refer to {near[0]}, or {finding.suggestion}",
+        story=(f"{finding.story[0]}; did you mean {similar[0]!r}, which no pod uses?",),
+        suggestion=f"refer to {similar[0]}, or {finding.suggestion}",
         weight=Severity.WRONG if is_claim else finding.weight,
-        meant=other if is_meant else "",
+        meant=other if is_intended else "",
     )
 
 
@@ -239,9 +242,11 @@ def report_missing_dependency(workload: Workload, needed: ConfigReference) -> Ma
             says=ExpectedName(needed.name),
         )
     else:
-        usual = ServiceAccount(ObjectMeta("default", workload.namespace))
-        own = workload.spec.rest.get("serviceAccountName") or "default"
-        accounts = dict.fromkeys((usual, ServiceAccount(ObjectMeta(own, workload.namespace))))
+        default_account = ServiceAccount(ObjectMeta("default", workload.namespace))
+        account_name = workload.spec.rest.get("serviceAccountName") or "default"
+        accounts = dict.fromkeys(
+            (default_account, ServiceAccount(ObjectMeta(account_name, workload.namespace)))
+        )
         experiment = Experiment(
             workload_pods_pass_admission,
             (*accounts, owner),
@@ -279,10 +284,13 @@ def _check_keys(
         if is_filled_at_runtime(manifests, obj):
             return
     declarations, origin = generated_secrets(manifests).get(needed.name, ()), ""
-    for source, name, written in declarations:
-        if written is None:
+    for source, name, written_keys in declarations:
+        if written_keys is None:
             return
-        keys, origin = [*keys, *sorted(written)], f", as {source.kind} {source.name} writes it,"
+        keys, origin = (
+            [*keys, *sorted(written_keys)],
+            f", as {source.kind} {source.name} writes it,",
+        )
         data = FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE))
         obj = Secret(ObjectMeta(name, workload.namespace), data=data)
     if jobs_that_may_create(manifests, needed.name) or (

@@ -37,45 +37,55 @@ def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         for kind, key in claim_references(workload.namespace, workload.spec):
             if (kind, key) not in devices.claims:
                 name = key.partition("/")[2]
-                known = {f"{k} {each}": each.partition("/")[2] for k, each in devices.claims}
-                near = [
+                name_by_title = {
+                    f"{k} {each}": each.partition("/")[2] for k, each in devices.claims
+                }
+                similar = [
                     title
-                    for title, each in sorted(known.items())
+                    for title, each in sorted(name_by_title.items())
                     if title.partition(" ")[2].startswith(f"{workload.namespace}/") or each == name
                     if get_close_matches(name, [each], 1, 0.75)
                 ]
-                about = kind_and_key_of(workload.template_of)
+                object_name = kind_and_key_of(workload.template_of)
                 path = f"{pod_spec_path(workload)}.resourceClaims"
-                yield _report_missing_reference(workload.title, f"{kind} {key}", near, about, path)
+                yield _report_missing_reference(
+                    workload.title, f"{kind} {key}", similar, object_name, path
+                )
     for reference in device_claim_references(manifests) if devices.classes else ():
         for name in sorted(
             {*requested_device_classes(devices, reference)} - devices.classes.keys()
         ):
-            near = [f"DeviceClass {e}" for e in get_close_matches(name, sorted(devices.classes), 1)]
-            about = " ".join(reference)
-            yield _report_missing_reference(about, f"DeviceClass {name}", near, about, "spec")
+            similar = [
+                f"DeviceClass {e}" for e in get_close_matches(name, sorted(devices.classes), 1)
+            ]
+            object_name = " ".join(reference)
+            yield _report_missing_reference(
+                object_name, f"DeviceClass {name}", similar, object_name, "spec"
+            )
     assumed = [*list_device_assumptions(manifests)] if manifests.of_kind("Node") else []
     if manifests.of_kind("Node") and not has_known_devices(manifests):
         assumed = [
             ("every node has the claimed devices", " ".join(device_claim_references(manifests)[0]))
         ]
-    for what, about in assumed:
+    for assumption, object_name in assumed:
         fix = "include the cluster's DeviceClasses and ResourceSlices, or check these by hand"
-        story = (f"{about}: it is assumed that {what}",)
-        yield ManifestFinding(DEVICES_ASSUMED, story, fix, Severity.NOTE, about=about)
+        explanation = (f"{object_name}: it is assumed that {assumption}",)
+        yield ManifestFinding(DEVICES_ASSUMED, explanation, fix, Severity.NOTE, about=object_name)
 
 
 def _report_missing_reference(
-    user: str, missing: str, near: list[str], about: str, path: str
+    referrer: str, missing: str, similar: list[str], about: str, path: str
 ) -> ManifestFinding:
-    story = (
-        f"{user} refers to {missing}, which is not in the manifests; without it pods stay Pending"
+    """Return the finding for a missing object: an error if a ``similar`` one exists."""
+    explanation = (
+        f"{referrer} refers to {missing}, which is not "
+        f"in the manifests; without it pods stay Pending"
     )
     return ManifestFinding(
         DEVICE_CLAIM_MISSING,
-        (story,),
-        f"did you mean {near[0]}?" if near else f"add {missing}, or create it first",
-        Severity.WRONG if near else Severity.WARNING,
+        (explanation,),
+        f"did you mean {similar[0]}?" if similar else f"add {missing}, or create it first",
+        Severity.WRONG if similar else Severity.WARNING,
         about=about,
         missing=missing,
         field_path=path,

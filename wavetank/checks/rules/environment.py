@@ -43,7 +43,7 @@ def check_duplicate_env_vars(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in all_pod_sources(manifests):
         for path, container in containers_of(workload):
             unused: dict[str, Any] = {}
-            for nth, variable in enumerate(container.rest.get("env") or ()):
+            for index, variable in enumerate(container.rest.get("env") or ()):
                 name = variable["name"]
                 for used in re.findall(r"\$\(([^()]+)\)", str(variable.get("value"))):
                     unused.pop(used, None)
@@ -60,7 +60,7 @@ def check_duplicate_env_vars(manifests: Manifests) -> Iterator[ManifestFinding]:
                         Severity.NOTE if is_same else Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
                         subject=f"container {container.name} variable {name}",
-                        field_path=f"{path}.env[{nth}]",
+                        field_path=f"{path}.env[{index}]",
                     )
                 unused[name] = variable
 
@@ -86,32 +86,40 @@ _HEAP_SOURCE_PRECEDENCE = {
     "its command": 2,
     "_JAVA_OPTIONS": 3,
 }
-"""Of several sources, the runtime obeys the highest. Variables for start scripts have 1."""
+"""The precedence of the sources of a heap setting, where the highest wins.
+
+Any other variable, such as one for a start script, has precedence 1.
+"""
 
 
 def _size_in_bytes(number: str, unit: str) -> int:
+    """Convert a size with the binary unit k, m, g or t, or with none, to bytes."""
     return int(number) << 10 * " kmgt".index(unit.lower() or " ")
 
 
 def _effective_heap_limits(sources: Mapping[str, str], limit: int) -> Iterator[HeapLimit]:
-    """Yield the heap limit that is in effect for each runtime."""
-    largest = initial = share = node = None
+    """Yield the heap limit that is in effect for each runtime.
+
+    ``sources`` holds the environment variables and the command line, by name. ``limit`` is the
+    container's memory limit in bytes.
+    """
+    jvm_max = jvm_initial = jvm_percentage = nodejs = None
     for source in sorted(sources, key=lambda name: _HEAP_SOURCE_PRECEDENCE.get(name, 1)):
         text = sources[source]
-        for found in _JVM_HEAP_FLAG_PATTERN.finditer(text):
-            heap = HeapLimit(found[0], _size_in_bytes(found[3], found[4]), source)
-            if (found[1] or found[2]).lower() in ("x", "max"):
-                largest = heap
+        for match in _JVM_HEAP_FLAG_PATTERN.finditer(text):
+            heap = HeapLimit(match[0], _size_in_bytes(match[3], match[4]), source)
+            if (match[1] or match[2]).lower() in ("x", "max"):
+                jvm_max = heap
             else:
-                initial = heap
-        for found in _JVM_RAM_PERCENTAGE_PATTERN.finditer(text):
-            share = HeapLimit(found[0], limit * int(found[1]) // 100, source)
-        for found in _NODEJS_HEAP_FLAG_PATTERN.finditer(text):
-            node = HeapLimit(found[0], _size_in_bytes(found[1], "m"), source)
-        sized = re.fullmatch(r"(\d{1,9})([mg])b?", text, re.IGNORECASE)
-        if sized and _HEAP_ENV_VAR_PATTERN.fullmatch(source):
-            largest = HeapLimit(text, _size_in_bytes(sized[1], sized[2]), source)
-    yield from filter(None, (largest or share or initial, node))
+                jvm_initial = heap
+        for match in _JVM_RAM_PERCENTAGE_PATTERN.finditer(text):
+            jvm_percentage = HeapLimit(match[0], limit * int(match[1]) // 100, source)
+        for match in _NODEJS_HEAP_FLAG_PATTERN.finditer(text):
+            nodejs = HeapLimit(match[0], _size_in_bytes(match[1], "m"), source)
+        plain_size = re.fullmatch(r"(\d{1,9})([mg])b?", text, re.IGNORECASE)
+        if plain_size and _HEAP_ENV_VAR_PATTERN.fullmatch(source):
+            jvm_max = HeapLimit(text, _size_in_bytes(plain_size[1], plain_size[2]), source)
+    yield from filter(None, (jvm_max or jvm_percentage or jvm_initial, nodejs))
     go = _GOMEMLIMIT_PATTERN.fullmatch(sources.get("GOMEMLIMIT", ""))
     if go and (size := _size_in_bytes(go[1], go[2] or "")) > limit:  # it covers more than the heap
         yield HeapLimit(go[0], size, "GOMEMLIMIT")
@@ -184,13 +192,13 @@ def _is_heap_for_other_image(
 
 def check_emptydir_size_limits(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of an emptyDir on disk that is larger than the limit of its pod, which includes it."""
-    name = "ephemeral-storage"
+    resource = "ephemeral-storage"
     for workload in all_pod_sources(manifests):
-        together = sum(each.limits.get(name, 0) for _, each in concurrent_containers_of(workload))
+        total = sum(each.limits.get(resource, 0) for _, each in concurrent_containers_of(workload))
         limit = max(
-            (together, *(each.limits.get(name, 0) for each in workload.spec.init_containers))
+            (total, *(each.limits.get(resource, 0) for each in workload.spec.init_containers))
         )
-        for number, volume in enumerate_list_field(workload.spec.rest, "volumes") if limit else ():
+        for index, volume in enumerate_list_field(workload.spec.rest, "volumes") if limit else ():
             source = nested_object(volume, "emptyDir")
             size = str(source.get("sizeLimit") or 0)
             if not source.get("medium") and parse_quantity(size, 1) > limit:
@@ -198,15 +206,15 @@ def check_emptydir_size_limits(manifests: Manifests) -> Iterator[ManifestFinding
                     EMPTYDIR_EXCEEDS_STORAGE_LIMIT,
                     (
                         f"emptyDir {volume['name']} of {workload.title} may grow to {size}, but "
-                        f"the pod is evicted at its {name} limit "
-                        f"of {format_resource_quantity(name, limit)} "
+                        f"the pod is evicted at its {resource} limit "
+                        f"of {format_resource_quantity(resource, limit)} "
                         f"{NOT_SIMULATED_REMARK}",
                     ),
-                    f"raise the {name} limit above {size}, or lower sizeLimit",
+                    f"raise the {resource} limit above {size}, or lower sizeLimit",
                     Severity.WARNING,
                     about=workload.kind_and_key,
                     subject=f"volume {volume['name']}",
-                    field_path=f"{pod_spec_path(workload)}.volumes[{number}].emptyDir.sizeLimit",
+                    field_path=f"{pod_spec_path(workload)}.volumes[{index}].emptyDir.sizeLimit",
                 )
 
 

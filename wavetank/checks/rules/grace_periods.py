@@ -48,14 +48,19 @@ def check_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
             behaviour = declared.get(container.name, Behaviour())
             if seconds := _prestop_sleep_from_env(manifests, workload, container):
                 behaviour = evolve(behaviour, hook_takes=seconds)
-            hook, stops_in = hook_seconds(container, PRE_STOP, behaviour), behaviour.stops_in or 0
-            if hook and hook >= grace:
+            hook_time, stops_in = (
+                hook_seconds(container, PRE_STOP, behaviour),
+                behaviour.stops_in or 0,
+            )
+            if hook_time and hook_time >= grace:
+                # Unless declared, the shutdown is taken to need just more than the time left after
+                # the hook.
                 behaviour = evolve(behaviour, stops_in=stops_in or MIN_GRACE_PERIOD_SECONDS + 1)
-                takes = f"has a preStop hook of {hook:,} seconds"
+                duration = f"has a preStop hook of {hook_time:,} seconds"
                 effect = f"it gets {MIN_GRACE_PERIOD_SECONDS} seconds between SIGTERM and SIGKILL"
-            elif hook + stops_in > grace:
-                takes = f"needs {stops_in:,} seconds to stop"
-                takes += f" after a preStop hook of {hook:,}" if hook else ""
+            elif hook_time + stops_in > grace:
+                duration = f"needs {stops_in:,} seconds to stop"
+                duration += f" after a preStop hook of {hook_time:,}" if hook_time else ""
                 effect = "it is killed before it has stopped"
             else:
                 continue
@@ -63,13 +68,13 @@ def check_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 GRACE_PERIOD_TOO_SHORT,
                 (
-                    f"container {container.name} of {workload.title} {takes}, but "
+                    f"container {container.name} of {workload.title} {duration}, but "
                     f"terminationGracePeriodSeconds is {grace:,}: {effect}",
                 ),
                 "raise terminationGracePeriodSeconds to at least "
-                f"{hook + (stops_in or SHUTDOWN_MARGIN_SECONDS):,}"
+                f"{hook_time + (stops_in or SHUTDOWN_MARGIN_SECONDS):,}"
                 + ", or shorten the hook"
-                * bool(hook),
+                * bool(hook_time),
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 subject=f"container {container.name}",

@@ -79,10 +79,13 @@ AWAITED_KINDS = {
 
 
 class InstallDependency(NamedTuple):
-    """An object that a workload needs, by kind and key, with a description and a field path.
+    """An object that a workload needs in order to start.
 
-    ``is_certain``: the pod cannot start without it. Otherwise the pod only has its address.
-    ``reference``: how the pod spec refers to it, if it does.
+    - ``name``: the object's kind and key.
+    - ``how``: the start of a sentence that ends with that name, such as "Job migrate waits for".
+    - ``field_path``: where the workload's manifest states the dependency.
+    - ``is_certain``: the pod cannot start without it. Otherwise the pod only has its address.
+    - ``reference``: how the pod spec refers to it, if it does.
     """
 
     workload: Workload
@@ -98,76 +101,80 @@ def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
     objects = {kind_and_key_of(each): each for each in manifests.objects}
     awaited = list(_awaited_objects(manifests))
     late: dict[str, list[ManifestFinding]] = {}
-    for need in (*_referenced_objects(manifests), *awaited, *_called_objects(manifests)):
+    for dependency in (*_referenced_objects(manifests), *awaited, *_called_objects(manifests)):
         sources = (
-            [objects[need.name]]
-            if need.name in objects
-            else _creators_of_missing_object(manifests, need.name)
+            [objects[dependency.name]]
+            if dependency.name in objects
+            else _creators_of_missing_object(manifests, dependency.name)
         )
         if sources and all(
-            _is_applied_after_workload(manifests, each, need.workload) for each in sources
+            _is_applied_after_workload(manifests, each, dependency.workload) for each in sources
         ):
-            late.setdefault(need.workload.title, []).append(
-                _report_late_dependency(need, sources[0])
+            late.setdefault(dependency.workload.title, []).append(
+                _report_late_dependency(dependency, sources[0])
             )
     for findings in late.values():
         first = min(findings, key=lambda each: each.weight.rank)
-        more = sorted({each.subject for each in findings} - {first.subject})
-        remark = (f"it also needs {', '.join(more)}",) if more else ()
+        also_needed = sorted({each.subject for each in findings} - {first.subject})
+        remark = (f"it also needs {', '.join(also_needed)}",) if also_needed else ()
         yield evolve(first, story=(*first.story, *remark))
-    for need in awaited:
-        prefix, _, name = need.name.partition("/")
+    for dependency in awaited:
+        prefix, _, name = dependency.name.partition("/")
         names = [each.partition("/")[2] for each in objects if each.startswith(f"{prefix}/")]
-        is_absent = need.name not in objects and not _creators_of_missing_object(
-            manifests, need.name
+        is_absent = dependency.name not in objects and not _creators_of_missing_object(
+            manifests, dependency.name
         )
-        if is_absent and (near := get_close_matches(name, names, 1, 0.75)):
-            story = f"{need.how} {need.name}, which is not in the manifests"
+        if is_absent and (similar := get_close_matches(name, names, 1, 0.75)):
+            explanation = f"{dependency.how} {dependency.name}, which is not in the manifests"
             yield _report_dependency(
-                AWAITED_OBJECT_MISSING, need, story, f"did you mean {near[0]}?", Severity.WARNING
+                AWAITED_OBJECT_MISSING,
+                dependency,
+                explanation,
+                f"did you mean {similar[0]}?",
+                Severity.WARNING,
             )
     yield from _check_init_container_cycles(manifests, awaited)
 
 
 def _report_dependency(
-    kind: FindingType, need: InstallDependency, story: str, fix: str, weight: Severity
+    kind: FindingType, dependency: InstallDependency, story: str, fix: str, weight: Severity
 ) -> ManifestFinding:
-    about, path = need.workload.kind_and_key, need.field_path
+    object_name, path = dependency.workload.kind_and_key, dependency.field_path
     return ManifestFinding(
         kind,
         (story,),
         fix,
         weight,
-        about=about,
+        about=object_name,
         field_path=path,
-        subject=need.name,
-        assumes=Assumption.CALLS.unless(need.is_certain),
-        missing=need.name if kind is AWAITED_OBJECT_MISSING else "",
+        subject=dependency.name,
+        assumes=Assumption.CALLS.unless(dependency.is_certain),
+        missing=dependency.name if kind is AWAITED_OBJECT_MISSING else "",
     )
 
 
 def _awaited_objects(manifests: Manifests) -> Iterator[InstallDependency]:
     """Yield the objects that init containers wait for through the API."""
     for workload in all_pod_sources(manifests):
-        for number, container in enumerate(workload.spec.init_containers):
+        for index, container in enumerate(workload.spec.init_containers):
             script = expanded_command_line(manifests, workload, container)
             if container.restart_policy == "Always" or not is_blocking_wait_script(
                 container, script
             ):
                 continue
             how = f"init container {container.name} of {workload.title} waits for"
-            path = f"{pod_spec_path(workload)}.initContainers[{number}]"
-            for words in split_commands(script):
-                text = " ".join(words)
+            path = f"{pod_spec_path(workload)}.initContainers[{index}]"
+            for argv in split_commands(script):
+                text = " ".join(argv)
                 is_waiter = "k8s-wait-for" in container.image
                 if not is_waiter and not re.search(r"kubectl.* (wait|get|rollout) ", text):
                     continue
-                given = re.search(r" (?:-n|--namespace)[= ](\S+)", text)
-                space = given[1] if given else workload.namespace
+                namespace_flag = re.search(r" (?:-n|--namespace)[= ](\S+)", text)
+                namespace = namespace_flag[1] if namespace_flag else workload.namespace
                 for kind, name in re.findall(_KIND_AND_NAME_PATTERN, text):
                     if "for=delete" not in text:
                         yield InstallDependency(
-                            workload, f"{AWAITED_KINDS[kind]} {space}/{name}", how, path
+                            workload, f"{AWAITED_KINDS[kind]} {namespace}/{name}", how, path
                         )
 
 
@@ -180,8 +187,13 @@ def _called_objects(manifests: Manifests) -> Iterator[InstallDependency]:
     """Yield the Services that pods call, and their workloads."""
     for call in all_calls(manifests):
         service = called_service(manifests, call)
-        is_made = call.blocks or (call.caller.kind == "Job" and call.address.port)
-        if service is None or call.in_file or not is_made or _is_address_inherited(manifests, call):
+        is_called = call.blocks or (call.caller.kind == "Job" and call.address.port)
+        if (
+            service is None
+            or call.in_file
+            or not is_called
+            or _is_address_inherited(manifests, call)
+        ):
             continue
         how = f"{call.caller.title} ({call.where}) {'waits for' if call.blocks else 'calls'}"
         serving = () if call.address.is_lookup else selected_workloads(manifests, service)
@@ -225,17 +237,21 @@ def _creators_of_missing_object(manifests: Manifests, name: str) -> list[Any]:
 
 
 def _install_phase_and_wave(obj: Any) -> tuple[int, int] | None:
-    """Return the phase and the wave of an object in a first installation, or None for none."""
+    """Return an object's phase and wave in a first installation, or None if it is in none.
+
+    The phase is ``BEFORE``, ``MAIN`` or ``AFTER``. The wave is the Argo CD sync wave or the Helm
+    hook weight.
+    """
     annotations = annotations_of(obj)
     hooks = annotations.get(ARGO_HOOK) or annotations.get(HELM_HOOK, "")
     weight = annotations.get(HELM_HOOK_WEIGHT_ANNOTATION, "0") if _is_helm_hook(obj) else "0"
     wave = annotations.get(ARGO_WAVE, weight)
-    number = int(wave) if re.fullmatch(r"[-+]?[0-9]{1,9}", wave) else 0
+    wave_number = int(wave) if re.fullmatch(r"[-+]?[0-9]{1,9}", wave) else 0
     if re.search("pre-install|PreSync", hooks):
-        return BEFORE, number
+        return BEFORE, wave_number
     if re.search("post-install|PostSync", hooks):
-        return AFTER, number
-    return (MAIN, number) if hooks.strip() in ("", "Sync") else None
+        return AFTER, wave_number
+    return (MAIN, wave_number) if hooks.strip() in ("", "Sync") else None
 
 
 def _is_helm_hook(obj: Any) -> bool:
@@ -247,34 +263,48 @@ def _is_applied_after_workload(manifests: Manifests, source: Any, workload: Work
     waiter = workload.template_of
     has_pods = workload.kind != "CronJob" and (workload.replicas or workload.kind == "DaemonSet")
     is_awaited = workload.kind in ("Job", "Pod") if _is_helm_hook(waiter) else has_pods
-    own, other = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
-    if own is None or other is None or other <= own or waiter.metadata.uid or not is_awaited:
+    waiter_order, source_order = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
+    if (
+        waiter_order is None
+        or source_order is None
+        or source_order <= waiter_order
+        or waiter.metadata.uid
+        or not is_awaited
+    ):
         return False
     releases = release_index_of(manifests)
     if releases.of(waiter).startswith("Kustomization "):
         return False  # Flux knows neither hooks nor waves
     if releases.of(waiter).startswith("HelmRelease "):
-        marks = *annotations_of(waiter), *annotations_of(source)
-        if HELM_HOOK not in marks:
+        annotation_keys = *annotations_of(waiter), *annotations_of(source)
+        if HELM_HOOK not in annotation_keys:
             return False
     return not releases.are_separate(waiter, source)
 
 
-def _report_late_dependency(need: InstallDependency, source: Any) -> ManifestFinding:
-    waiter, is_certain = need.workload.template_of, need.is_certain
-    own, other = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
-    assert own is not None and other is not None
+def _report_late_dependency(dependency: InstallDependency, source: Any) -> ManifestFinding:
+    waiter, is_certain = dependency.workload.template_of, dependency.is_certain
+    waiter_order, source_order = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
+    assert waiter_order is not None and source_order is not None
     name = source.title if isinstance(source, Resource) else kind_and_key_of(source)
-    if own[0] == other[0] and _is_helm_hook(source) and ARGO_WAVE not in annotations_of(source):
-        why = f"has hook-weight {other[1]}, and is created only after this hook has finished"
-        fix = f"give {name} a hook-weight below {own[1]}"
-    elif own[0] == other[0]:
-        why = f"Argo CD creates only in sync wave {other[1]}, after wave {own[1]} is healthy"
-        fix = f"give {name} a sync wave of {own[1]} or less"
-    elif own[0] == BEFORE:
+    # Each order is a pair of phase and wave.
+    if (
+        waiter_order[0] == source_order[0]
+        and _is_helm_hook(source)
+        and ARGO_WAVE not in annotations_of(source)
+    ):
+        why = f"has hook-weight {source_order[1]}, and is created only after this hook has finished"
+        fix = f"give {name} a hook-weight below {waiter_order[1]}"
+    elif waiter_order[0] == source_order[0]:
+        why = (
+            f"Argo CD creates only in sync wave {source_order[1]}, "
+            f"after wave {waiter_order[1]} is healthy"
+        )
+        fix = f"give {name} a sync wave of {waiter_order[1]} or less"
+    elif waiter_order[0] == BEFORE:
         hook = "pre-install" if _is_helm_hook(waiter) else "PreSync"
         why = f"is created only after this {hook} hook has finished"
-        fix = f"make {name} an earlier hook, or run {need.workload.title} later"
+        fix = f"make {name} an earlier hook, or run {dependency.workload.title} later"
     else:
         is_helm = _is_helm_hook(source)
         tool = "helm --wait, Flux and Argo CD run" if is_helm else "Argo CD runs"
@@ -282,19 +312,24 @@ def _report_late_dependency(need: InstallDependency, source: Any) -> ManifestFin
         why = f"{tool} as a {hook} hook, after the pods are ready"
         fix = f"make {name} an ordinary object or a pre-install hook"
         is_certain = is_certain and not is_helm
-    end = "waits for itself and never ends" if need.is_certain else "fails if the call is made"
-    needed = name if name == need.name else f"{need.name} from {name}"
-    story = f"{need.how} {needed}, which {why}: a first installation {end}"
+    consequence = (
+        "waits for itself and never ends" if dependency.is_certain else "fails if the call is made"
+    )
+    needed = name if name == dependency.name else f"{dependency.name} from {name}"
+    explanation = f"{dependency.how} {needed}, which {why}: a first installation {consequence}"
     kind = (
-        HELM_HOOK_DEADLOCK if need.reference and _is_helm_hook(waiter) else INSTALL_WAITS_FOR_HOOK
+        HELM_HOOK_DEADLOCK
+        if dependency.reference and _is_helm_hook(waiter)
+        else INSTALL_WAITS_FOR_HOOK
     )
     finding = _report_dependency(
-        kind, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING
+        kind, dependency, explanation, fix, Severity.WRONG if is_certain else Severity.WARNING
     )
-    if need.reference is None:
+    if dependency.reference is None:
         return finding
     return evolve(
-        finding, experiment=report_missing_dependency(need.workload, need.reference).experiment
+        finding,
+        experiment=report_missing_dependency(dependency.workload, dependency.reference).experiment,
     )
 
 
@@ -324,25 +359,28 @@ def _check_init_container_cycles(
                 _CLIENT_COMMAND_PATTERN.match(script)
             )
             needs.append(InstallDependency(call.caller, name, how, call.field_path, is_certain))
-    for need in needs:
-        edges.setdefault(kind_and_key_of(need.workload.template_of), {})[need.name] = need
+    for dependency in needs:
+        edges.setdefault(kind_and_key_of(dependency.workload.template_of), {})[dependency.name] = (
+            dependency
+        )
+    # Search breadth-first among the names after ``start``, so that each cycle is found once.
     for start in sorted(edges):
         paths: dict[str, tuple[InstallDependency, ...]] = {start: ()}
         queue = [start]
         for name in queue:
-            for other, need in sorted(edges.get(name, {}).items()):
+            for other, dependency in sorted(edges.get(name, {}).items()):
                 if other > start and other not in paths:
-                    paths[other] = (*paths[name], need)
+                    paths[other] = (*paths[name], dependency)
                     queue.append(other)
             if start in edges.get(name, {}):
                 cycle = (*paths[name], edges[name][start])
-                story = "; ".join(f"{each.how} {each.name}" for each in cycle)
+                explanation = "; ".join(f"{each.how} {each.name}" for each in cycle)
                 fix = "remove one of the waits, and let the application retry"
                 first = cycle[0]._replace(is_certain=all(each.is_certain for each in cycle))
                 yield _report_dependency(
                     INIT_CONTAINERS_DEADLOCK,
                     first,
-                    f"no pod ever starts: {story}",
+                    f"no pod ever starts: {explanation}",
                     fix,
                     Severity.WRONG,
                 )

@@ -1,7 +1,8 @@
 """PodDisruptionBudgets that select the pods of a Job or CronJob beside those of a server.
 
-A Job has no scale, so the disruption controller cannot evaluate ``maxUnavailable`` or a percentage
-while one of its pods exists, even a finished one. It then allows no disruption.
+A server is a long-running workload. A Job has no scale subresource, so the disruption controller
+cannot evaluate ``maxUnavailable`` or a percentage while one of its pods exists, even a finished
+one. It then allows no disruption.
 """
 
 from __future__ import annotations
@@ -69,8 +70,8 @@ def _drain_node_of_server_pod(plane: ControlPlane) -> list[Action]:
 def _report_pdb_selects_job(
     budget: Any, servers: Sequence[Workload], job: Workload
 ) -> ManifestFinding:
-    running = {each.name: Behaviour(ends_after=JOB_RUN_SECONDS) for each in job.spec.containers}
-    owner, settings = with_scripted_containers(job, running)
+    behaviours = {each.name: Behaviour(ends_after=JOB_RUN_SECONDS) for each in job.spec.containers}
+    owner, settings = with_scripted_containers(job, behaviours)
     objects = (servers[0].as_scaled, owner, budget)
     if isinstance(budget.spec.min_available, int):
         effect = "they count as available while they run, so a drain can evict too many servers"
@@ -84,15 +85,15 @@ def _report_pdb_selects_job(
             FailureReason.NO_DISRUPTIONS,
             settings,
         )
-    blocks = experiment.invariant is planned_node_drain_completes
+    blocks_drain = experiment.invariant is planned_node_drain_completes
     return ManifestFinding(
         PDB_SELECTS_JOB_PODS,
         (
             f"{kind_and_key_of(budget)} ({describe_limit(budget)}) of {servers[0].title} also "
-            f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks,
+            f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks_drain,
         ),
         f"give the pods of the {job.kind} labels that the budget does not select",
-        Severity.WRONG if blocks and job.kind == "CronJob" else Severity.WARNING,
+        Severity.WRONG if blocks_drain and job.kind == "CronJob" else Severity.WARNING,
         about=kind_and_key_of(budget),
         subject=job.kind_and_key,
         field_path="spec.selector",

@@ -161,6 +161,7 @@ def _endless_containers(
 def _check_sidecars(
     manifests: Manifests, workload: Workload, declared: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
+    # Each item is (path, container, whether it is certain not to exit).
     endless = list(_endless_containers(workload, declared))
     if len(endless) == len(workload.spec.containers):  # the work itself may look like a server
         endless = [each for each in endless if each[2]]
@@ -221,8 +222,8 @@ def _steps_through_container_exits(seconds: int) -> tuple[ExperimentStep, ...]:
 
     def wait_until(plane: ControlPlane, moment: int) -> Iterator[Action]:
         end = plane.objects(Job.kind)[0].metadata.creation_timestamp + seconds
-        if (left := min(moment, end) - plane.clock) > 0:
-            yield from advance_clock_actions(plane, left)
+        if (seconds_left := min(moment, end) - plane.clock) > 0:
+            yield from advance_clock_actions(plane, seconds_left)
 
     return (
         *(zero_time_fair_round, zero_time_fair_round, to_next_exit) * MAX_CONTAINER_EXITS,
@@ -240,20 +241,20 @@ def _check_deadlines(
         ("its pods'", workload.spec.rest.get("activeDeadlineSeconds"), seconds, path),
         ("its", spec.active_deadline_seconds, seconds * pods, path.removesuffix(".template.spec")),
     )
-    for whose, deadline, needed, parent in limits:
+    for whose, deadline, needed, parent_path in limits:
         if deadline is None or needed <= deadline:
             continue
         owner, settings = with_scripted_containers(workload, behaviours)
-        in_turn = f" ({pods} pods in turn)" if needed != seconds else ""
+        sequence_note = f" ({pods} pods in turn)" if needed != seconds else ""
         yield ManifestFinding(
             JOB_DEADLINE_TOO_SHORT,
             (
-                f"a run of {workload.title} takes {needed:,} seconds{in_turn}, but {whose} "
+                f"a run of {workload.title} takes {needed:,} seconds{sequence_note}, but {whose} "
                 f"activeDeadlineSeconds is {deadline:,}: it fails with DeadlineExceeded",
             ),
             f"raise activeDeadlineSeconds above {needed:,}",
             about=kind_and_key_of(workload.template_of),
-            field_path=f"{parent}.activeDeadlineSeconds",
+            field_path=f"{parent_path}.activeDeadlineSeconds",
             experiment=Experiment(
                 job_eventually_completes,
                 (_as_serial_job(owner, completions=pods),),
@@ -270,14 +271,16 @@ def _check_concurrency_replace(
 ) -> Iterator[ManifestFinding]:
     """Check whether the next run may replace one that is still running."""
     spec, seconds = workload.template_of.spec, _min_pod_run_seconds(workload, behaviours)
+    # A cron schedule fires at most once a minute, so a shorter run is never replaced.
     if getattr(spec, "concurrency_policy", "") != "Replace" or seconds <= 60:
         return
     owner, settings = with_scripted_containers(workload, behaviours)
 
     def to_next_run(plane: ControlPlane) -> Iterator[Action]:
+        # The times at which the CronJob controller has requeued its keys.
         due = [when for when, _ in plane.processes[CRON_JOB_CONTROLLER.name].later]
-        if due and (left := min(due) - plane.clock) > 0:
-            yield from advance_clock_actions(plane, left)
+        if due and (seconds_left := min(due) - plane.clock) > 0:
+            yield from advance_clock_actions(plane, seconds_left)
 
     yield ManifestFinding(
         JOB_DEADLINE_TOO_SHORT,
@@ -308,16 +311,19 @@ def _check_concurrency_replace(
 
 
 def _sync_job_before_cron_job() -> tuple[ExperimentStep, ...]:
-    """Return steps in which a Job that ended during a wait is seen to have ended."""
+    """Return two rounds in which all components but the CronJob controller run.
 
-    def others(plane: ControlPlane) -> list[Action]:
+    A Job that ended during a wait is then marked as finished before that controller sees it.
+    """
+
+    def round_without_cron_job(plane: ControlPlane) -> list[Action]:
         return [
             each
             for each in zero_time_fair_round(plane)
             if each != CatchUp(CRON_JOB_CONTROLLER.name)
         ]
 
-    return (others, others)
+    return (round_without_cron_job, round_without_cron_job)
 
 
 def _check_memory_limits(

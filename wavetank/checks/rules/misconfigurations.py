@@ -80,12 +80,12 @@ USAGE_PERCENT_OF_TARGET = 89
 
 def check_workload_lifecycles(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect stuck rollbacks, eviction loops and autoscalers that react to a rollout."""
-    in_order = (
+    ordered_ready = (
         ((spec.update_strategy, spec.replicas), each.title, each)
         for each in top_level_workloads(manifests)
         if getattr(spec := each.template_of.spec, "pod_management_policy", "") == "OrderedReady"
     )
-    for first, others in group_similar(in_order):
+    for first, others in group_similar(ordered_ready):
         yield from _check_stuck_rollback(first, others)
     for workload in all_pod_sources(manifests):
         yield from _check_eviction_loop(manifests, workload)
@@ -94,31 +94,36 @@ def check_workload_lifecycles(manifests: Manifests) -> Iterator[ManifestFinding]
 
 
 def _check_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect finalizers that block a deletion, as when their operator is deleted with the
-    namespace.
+    """Yield suspected findings for finalizers that block a deletion.
+
+    That happens, for example, if their operator is deleted together with the namespace.
     """
-    spaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
+    namespaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     for obj in manifests.objects:
-        space = obj.metadata.namespace
-        foreign = [
+        namespace = obj.metadata.namespace
+        custom_finalizers = [
             each for each in obj.metadata.finalizers if not BUILT_IN_FINALIZER_PATTERN.search(each)
         ]
-        if not foreign or is_deleting(obj) or controller_of(obj) is not None:
+        if not custom_finalizers or is_deleting(obj) or controller_of(obj) is not None:
             continue
         if is_gitops_kind(obj.kind):
             continue  # its finalizer makes Argo CD and Flux prune
-        beside = [
+        operators = [
             w
             for w in top_level_workloads(manifests)
-            if w.namespace == space and OPERATOR_NAME_PATTERN.search(w.name)
+            if w.namespace == namespace and OPERATOR_NAME_PATTERN.search(w.name)
         ]
-        stays = f"{kind_and_key_of(obj)} is not deleted until its finalizer {foreign[0]} is removed"
-        if beside and space in spaces:
-            deleted, operator = spaces[space], beside[0]
+        problem = (
+            f"{kind_and_key_of(obj)} is not deleted until "
+            f"its finalizer {custom_finalizers[0]} is removed"
+        )
+        if operators and namespace in namespaces:
+            deleted, operator = namespaces[namespace], operators[0]
             yield ManifestFinding(
                 NAMESPACE_STUCK,
                 (
-                    f"{stays}; if {operator.title} removes it, deleting namespace {space} hangs, "
+                    f"{problem}; if {operator.title} removes "
+                    f"it, deleting namespace {namespace} hangs, "
                     "because the operator's pods are deleted first",
                 ),
                 "run the operator in another namespace, or delete its resources first",
@@ -133,7 +138,7 @@ def _check_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
         elif not obj.metadata.uid:  # in a dump, a running controller has added it
             yield ManifestFinding(
                 DELETION_STUCK,
-                (f"{stays}, and no simulated controller removes it",),
+                (f"{problem}, and no simulated controller removes it",),
                 "keep its controller running during deletion, or remove the finalizer",
                 Severity.WARNING,
                 assumes=(Assumption.CONTROLLER,),
@@ -147,9 +152,7 @@ def _check_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _check_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
-    """Suspect that a pod with ``tolerationSeconds`` is repeatedly scheduled to a node and
-    evicted.
-    """
+    """Suspect that a pod with ``tolerationSeconds`` is scheduled and evicted in a loop."""
     for toleration in workload.spec.tolerations:
         if toleration.toleration_seconds is None or toleration.key.startswith(
             "node.kubernetes.io/"
@@ -176,11 +179,12 @@ def _check_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[M
 
 
 def _check_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator[ManifestFinding]:
-    """Suspect that a rollback from a never-ready version gets stuck
-    (kubernetes/kubernetes#67250).
+    """Suspect that a StatefulSet's rollback from a never-ready version gets stuck.
+
+    See kubernetes/kubernetes#67250.
     """
-    owner, good = workload.template_of, workload.spec.containers[0].image
-    bad = f"{good}-bad"
+    owner, good_image = workload.template_of, workload.spec.containers[0].image
+    bad_image = f"{good_image}-bad"
     yield ManifestFinding(
         ROLLBACK_STUCK,
         (
@@ -195,12 +199,12 @@ def _check_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator
             workload_pods_are_created_and_scheduled,
             (owner,),
             (
-                step_from_actions(rollout_action(owner, bad)),
+                step_from_actions(rollout_action(owner, bad_image)),
                 *fair_rounds(3),
-                step_from_actions(rollout_action(owner, good)),
+                step_from_actions(rollout_action(owner, good_image)),
             ),
             FailureReason.NOT_READY,
-            {"bad_images": (bad,)},
+            {"bad_images": (bad_image,)},
         ),
     )
 
@@ -213,20 +217,23 @@ def _check_autoscaler_surge(
     CPU is exempt, because the load that new pods take is immediately taken from the others.
     """
 
-    def before_old_pods_go(plane: ControlPlane) -> list[Action]:
+    def round_without_scale_down(plane: ControlPlane) -> list[Action]:
         return [
             each for each in recovery_round(plane) if each != CatchUp(DEPLOYMENT_CONTROLLER.name)
         ]
 
-    use = dict(_usage_below_target(workload, scaler))
-    steady = [name for name in use if name != "cpu"]
-    if not steady:
+    usage = dict(_usage_below_target(workload, scaler))
+    non_cpu = [name for name in usage if name != "cpu"]
+    if not non_cpu:
         return
     owner, template = workload.template_of, workload.template_of.spec.template
-    notes = {
-        f"{USAGE_ANNOTATION_PREFIX}{name}": f"{use[name] if name in steady else 0}m" for name in use
+    annotations = {
+        f"{USAGE_ANNOTATION_PREFIX}{name}": f"{usage[name] if name in non_cpu else 0}m"
+        for name in usage
     }
-    template = evolve(template, metadata=evolve(template.metadata, annotations=FrozenMap(notes)))
+    template = evolve(
+        template, metadata=evolve(template.metadata, annotations=FrozenMap(annotations))
+    )
     owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
     yield ManifestFinding(
         HPA_SCALES_ON_SURGE,
@@ -234,7 +241,7 @@ def _check_autoscaler_surge(
             f"HorizontalPodAutoscaler {scaler.metadata.name} counts the surge pods during a "
             f"rollout of {workload.title}: if each pod stays "
             f"at {USAGE_PERCENT_OF_TARGET}% of the target "
-            f"for {steady[0]}, as is typical of memory and of long averages, it scales up "
+            f"for {non_cpu[0]}, as is typical of memory and of long averages, it scales up "
             "unnecessarily",
         ),
         "set behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or lower maxSurge",
@@ -248,7 +255,7 @@ def _check_autoscaler_surge(
                 step_from_actions(
                     rollout_action(owner), *(CatchUp(DEPLOYMENT_CONTROLLER.name),) * 4
                 ),
-                *(before_old_pods_go,) * 3,
+                *(round_without_scale_down,) * 3,
             ),
             whole=True,
         ),
@@ -271,6 +278,7 @@ def _usage_below_target(
             )
         elif target.get("averageUtilization"):
             requested = sum(each.requests.get(name, 0) for each in workload.spec.containers)
+            # Two percentages divide by 10,000, and thousandths multiply by 1,000.
             yield name, requested * target["averageUtilization"] * USAGE_PERCENT_OF_TARGET // 10
 
 

@@ -77,7 +77,9 @@ def check_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _check_rejected_job_pods(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
-    """Suspect that a Job's pods are rejected. Routine simulations wait for neither Jobs nor
+    """Suspect that the API server rejects a Job's pods.
+
+    The simulations of routine operations would miss that, since they wait for neither Jobs nor
     CronJobs.
     """
     kinds = ("LimitRange", "ResourceQuota") if workload.kind == "CronJob" else ("LimitRange",)

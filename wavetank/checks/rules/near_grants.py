@@ -21,7 +21,12 @@ _WRITE_VERBS = {"create", "update", "patch", "*"}
 
 
 class RbacNearMiss(NamedTuple):
-    """Why a grant does not apply (``cause``), its ``fix``, and whether that ``is_certain``."""
+    """A role or binding that almost grants an access.
+
+    - ``cause``: why the grant does not apply.
+    - ``fix``: how to make it apply.
+    - ``is_certain``: False if the grant may work after all.
+    """
 
     cause: str
     fix: str
@@ -39,17 +44,17 @@ def find_rbac_near_miss(
     accounts = {
         (each.namespace, service_account_name_of(each)) for each in all_pod_sources(manifests)
     }
-    found = [
-        near
+    near_misses = [
+        near_miss
         for kind in ("RoleBinding", "ClusterRoleBinding")
         for binding in manifests.of_kind(kind)
         for _, subject in enumerate_list_field(binding.rest, "subjects")
         if (subject.get("kind"), subject.get("name")) == ("ServiceAccount", name)
-        if (space := namespace_of_subject(subject, binding)) == workload.namespace
-        or (space, name) not in accounts
-        for near in _explain_binding_mismatch(manifests, workload, binding, space, missing)
+        if (namespace := namespace_of_subject(subject, binding)) == workload.namespace
+        or (namespace, name) not in accounts
+        for near_miss in _explain_binding_mismatch(manifests, workload, binding, namespace, missing)
     ]
-    return min(found, key=lambda each: each.is_certain, default=None)
+    return min(near_misses, key=lambda each: each.is_certain, default=None)
 
 
 def _explain_binding_mismatch(
@@ -64,51 +69,61 @@ def _explain_binding_mismatch(
     if role is None:
         return
     rules = [r for r in policy.rules_of(role) if first.resource in (r.get("resources") or ())]
-    title, own = kind_and_key_of(role), binding.metadata.namespace
+    title, binding_namespace = kind_and_key_of(role), binding.metadata.namespace
     # Objects without a namespace are read into "default", but may be installed anywhere.
-    is_placed = "default" not in (own, workload.namespace)
+    are_namespaces_known = "default" not in (binding_namespace, workload.namespace)
     is_granted = all(any(_rule_allows_access(rule, each) for rule in rules) for each in missing)
     if subject_namespace != workload.namespace:
-        if is_granted and own in ("", first.namespace):
+        if is_granted and binding_namespace in ("", first.namespace):
             yield RbacNearMiss(
                 f"{kind_and_key_of(binding)} names the account in namespace {subject_namespace}",
                 f"set the subject's namespace to {workload.namespace}",
-                is_placed,
+                are_namespaces_known,
             )
-    elif own not in ("", first.namespace):
+    elif binding_namespace not in ("", first.namespace):
         if is_granted:
-            to = f"move the RoleBinding and any Role to namespace {first.namespace}"
+            move_advice = f"move the RoleBinding and any Role to namespace {first.namespace}"
             yield RbacNearMiss(
-                f"{kind_and_key_of(binding)} grants that only in namespace {own}",
-                f"{to}, or use namespace {own}" if first.namespace else "use a ClusterRoleBinding",
-                is_placed and _has_objects_in(manifests, first.namespace),
+                f"{kind_and_key_of(binding)} grants that only in namespace {binding_namespace}",
+                f"{move_advice}, or use namespace {binding_namespace}"
+                if first.namespace
+                else "use a ClusterRoleBinding",
+                are_namespaces_known and _has_objects_in(manifests, first.namespace),
             )
     else:
         for rule in rules:
-            if near := _explain_rule_mismatch(rule, title, missing):
-                yield near._replace(is_certain=near.is_certain and (is_placed or bool(own)))
+            if near_miss := _explain_rule_mismatch(rule, title, missing):
+                yield near_miss._replace(
+                    is_certain=near_miss.is_certain
+                    and (are_namespaces_known or bool(binding_namespace))
+                )
 
 
 def _explain_rule_mismatch(
     rule: UntypedFields, title: str, missing: Sequence[AccessAttributes]
 ) -> RbacNearMiss | None:
     first, verbs = missing[0], {*(rule.get("verbs") or ())}
-    unnamed = [each for each in missing if rule_allows(rule.discard("resourceNames"), each)]
-    if any(each.verb == "create" for each in unnamed):
-        names = [each.name for each in unnamed if each.name not in ("", ANY_NAME)]
+    allowed_but_for_names = [
+        each for each in missing if rule_allows(rule.discard("resourceNames"), each)
+    ]
+    if any(each.verb == "create" for each in allowed_but_for_names):
+        names = [each.name for each in allowed_but_for_names if each.name not in ("", ANY_NAME)]
         return RbacNearMiss(
             f"{title} limits create with resourceNames, which never match a create request",
             f"allow create on {first.resource} in a separate rule without resourceNames"
             + "".join(f", and add {name} to resourceNames" for name in names[:1]),
             True,
         )
-    if unnamed and unnamed[0].name not in ("", ANY_NAME):  # a program may add a suffix to the name
+    if allowed_but_for_names and allowed_but_for_names[0].name not in (
+        "",
+        ANY_NAME,
+    ):  # a program may add a suffix to the name
         return RbacNearMiss(
-            f"the resourceNames in {title} lack {unnamed[0].name}",
-            f"add {unnamed[0].name} to resourceNames",
+            f"the resourceNames in {title} lack {allowed_but_for_names[0].name}",
+            f"add {allowed_but_for_names[0].name} to resourceNames",
             False,
         )
-    if unnamed or not verbs & _WRITE_VERBS:
+    if allowed_but_for_names or not verbs & _WRITE_VERBS:
         return None
     if not {"*", first.group} & {*(rule.get("apiGroups") or ())}:
         cause = f"the rule for {first.resource} in {title} has another API group"

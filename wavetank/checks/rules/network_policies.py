@@ -87,11 +87,11 @@ def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
     found += merge_similar_findings(_check_calls(manifests, reported))
     found += merge_similar_findings(_check_calls_to_operator_pods(manifests))
     kinds = {*manifests.skipped, *(obj.kind for obj in manifests.objects)}
-    others = sorted(kind for kind in kinds if kind.endswith(OTHER_POLICY_GROUPS))
+    other_kinds = sorted(kind for kind in kinds if kind.endswith(OTHER_POLICY_GROUPS))
     for each in found:
-        if others:
-            story = (f"{each.story[0]}, unless a {others[0]} allows it", *each.story[1:])
-            each = evolve(each, story=story, weight=Severity.NOTE)
+        if other_kinds:
+            explanation = (f"{each.story[0]}, unless a {other_kinds[0]} allows it", *each.story[1:])
+            each = evolve(each, story=explanation, weight=Severity.NOTE)
         yield each
 
 
@@ -99,17 +99,20 @@ def _workload_as_peer(manifests: Manifests, workload: Workload) -> Peer:
     labels = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
     pod = pod_from_template(workload)
     if workload.kind == "StatefulSet":
-        first = {"statefulset.kubernetes.io/pod-name": f"{workload.name}-0"}
-        pod = evolve(pod, metadata=evolve(pod.metadata, labels=pod.metadata.labels.update(first)))
+        pod_name_label = {"statefulset.kubernetes.io/pod-name": f"{workload.name}-0"}
+        pod = evolve(
+            pod, metadata=evolve(pod.metadata, labels=pod.metadata.labels.update(pod_name_label))
+        )
     return network_policy.pod_to_peer(pod, labels.get(workload.namespace))
 
 
 def _attribute_to_policy(finding: ManifestFinding, denial: PolicyDenial) -> ManifestFinding:
-    about, path = f"NetworkPolicy {denial.policies[0]}", f"spec.{denial.direction.lower()}"
-    return evolve(finding, about=about, field_path=path)
+    policy_title, path = f"NetworkPolicy {denial.policies[0]}", f"spec.{denial.direction.lower()}"
+    return evolve(finding, about=policy_title, field_path=path)
 
 
 def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+    """Yield a finding for each workload whose DNS queries are blocked, with a key for merging."""
     policies, namespaces = manifests.of_kind("NetworkPolicy"), manifests.of_kind("Namespace")
     for workload in all_pod_sources(manifests):
         source = _workload_as_peer(manifests, workload)
@@ -117,8 +120,8 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
         if not applying or why_not_cluster_dns(pod_from_template(workload)):
             continue
         denial = network_policy.find_dns_denial(policies, source, namespaces)
-        doubt = None if denial else _find_default_dns_denial(manifests, source)
-        blamed = denial or doubt
+        likely_denial = None if denial else _find_default_dns_denial(manifests, source)
+        blamed = denial or likely_denial
         if blamed is None:
             continue
         why = f"no egress rule of NetworkPolicy {', '.join(blamed.policies)} allows port 53/UDP "
@@ -126,7 +129,7 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
         remark, fix = _suggest_dns_fix(manifests, source)
         why += remark
         calls = [each for each in all_calls(manifests) if each.caller.title == workload.title]
-        needed = [
+        service_calls = [
             each
             for each in calls
             if (service := called_service(manifests, each))
@@ -136,19 +139,22 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             True for each in applying for _ in network_policy.policy_rules(each, EGRESS)
         )
         if calls:
-            call = min(needed or calls, key=lambda each: (each.in_file, each.is_imported))
-            says, why = FailureReason.DNS_DENIED if denial else None, f"cannot resolve it: {why}"
-            is_certain = bool(denial and (needed or call.blocks)) and (
+            call = min(service_calls or calls, key=lambda each: (each.in_file, each.is_imported))
+            expected_reason, why = (
+                FailureReason.DNS_DENIED if denial else None,
+                f"cannot resolve it: {why}",
+            )
+            is_certain = bool(denial and (service_calls or call.blocks)) and (
                 has_rules or not call.is_imported
             )
             finding = report_failed_call(
-                manifests, call, NETWORK_POLICY_BLOCKS_DNS, why, fix, is_certain, says
+                manifests, call, NETWORK_POLICY_BLOCKS_DNS, why, fix, is_certain, expected_reason
             )
         elif has_rules:
-            story = (f"{workload.title} cannot resolve any name: {why}",)
+            explanation = (f"{workload.title} cannot resolve any name: {why}",)
             finding = ManifestFinding(
                 NETWORK_POLICY_BLOCKS_DNS,
-                story,
+                explanation,
                 fix,
                 Severity.WARNING,
                 assumes=(Assumption.CLIENTS,),
@@ -196,9 +202,11 @@ def _find_denial(
     policies = manifests.of_kind("NetworkPolicy")
     found = None
     for each in selected_workloads(manifests, service):
-        if number := resolve_target_port(each, port):
+        if target_port := resolve_target_port(each, port):
             target = _workload_as_peer(manifests, each)
-            denial = network_policy.find_denial(policies, source, target, number, port.protocol)
+            denial = network_policy.find_denial(
+                policies, source, target, target_port, port.protocol
+            )
             if denial is None:
                 return None
             found = found or (each, denial)
@@ -210,8 +218,13 @@ def _suggest_policy_fix(
 ) -> tuple[str, str]:
     """Return a remark if a policy has the Service's port in place of the pod's, and the fix."""
     policies, peer = manifests.of_kind("NetworkPolicy"), _workload_as_peer(manifests, target)
-    again = network_policy.find_denial(policies, source, peer, port.port, port.protocol)
-    if again is None or (denial.direction, again.direction) == (EGRESS, INGRESS):
+    service_port_denial = network_policy.find_denial(
+        policies, source, peer, port.port, port.protocol
+    )
+    if service_port_denial is None or (denial.direction, service_port_denial.direction) == (
+        EGRESS,
+        INGRESS,
+    ):
         remark = f"; it allows the Service's port {port.port}, but a policy sees the pod's port"
         return remark, f"change the policy's port to {resolve_target_port(target, port)}"
     return "", f"add an {denial.direction.lower()} rule that allows port {denial.port}"
@@ -220,6 +233,10 @@ def _suggest_policy_fix(
 def _check_calls(
     manifests: Manifests, unreachable: set[str]
 ) -> Iterator[tuple[object, ManifestFinding]]:
+    """Yield a finding for each blocked call, with a key for merging.
+
+    The Services in ``unreachable`` are reported already, and are skipped.
+    """
     for call in _calls_to_check(manifests):
         service = called_service(manifests, call)
         if service is None or call.address.is_lookup or key_of(service) in unreachable:
@@ -236,15 +253,17 @@ def _check_calls(
             continue
         target, denial = denials[0]
         remark, fix = _suggest_policy_fix(manifests, source, ports[0], target, denial)
-        other = f"from {call.caller.title}" if denial.direction == INGRESS else f"to {target.title}"
+        peer_phrase = (
+            f"from {call.caller.title}" if denial.direction == INGRESS else f"to {target.title}"
+        )
         why = (
             f"no {denial.direction.lower()} rule of NetworkPolicy {', '.join(denial.policies)} "
-            f"allows port {denial.port} {other}{remark}"
+            f"allows port {denial.port} {peer_phrase}{remark}"
         )
-        fix += f" {other}" * (not remark)
-        says = FailureReason.DENIED  # a failed DNS query does not demonstrate this
+        fix += f" {peer_phrase}" * (not remark)
+        expected_reason = FailureReason.DENIED  # a failed DNS query does not demonstrate this
         finding = report_failed_call(
-            manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, not is_self, says
+            manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, not is_self, expected_reason
         )
         if call.is_imported and _is_call_of_other_workload(manifests, call, service, ports[0]):
             finding = evolve(finding, weight=Severity.NOTE, experiment=None)
@@ -269,8 +288,8 @@ def _check_calls_to_operator_pods(manifests: Manifests) -> Iterator[tuple[object
         service = called_service(manifests, call)
         if service is None or not service.spec.selector or selected_workloads(manifests, service):
             continue
-        port, space = called_port(service, call), service.metadata.namespace
-        if port is None or manifests.unread_source("NetworkPolicy", space):
+        port, namespace = called_port(service, call), service.metadata.namespace
+        if port is None or manifests.unread_source("NetworkPolicy", namespace):
             continue
         if denial := _find_operator_pod_denial(
             manifests, _workload_as_peer(manifests, call.caller), service, port
@@ -294,7 +313,7 @@ def _find_operator_pod_denial(
     manifests: Manifests, source: Peer, service: Service, port: ServicePort
 ) -> PolicyDenial | None:
     """Return a denial if a policy isolates the pods, and none that may select them admits it."""
-    labels, number = service.spec.selector, port.target_port or port.port
+    labels, target_port = service.spec.selector, port.target_port or port.port
     target, names = Peer(service.metadata.namespace, labels), []
     for each in manifests.of_kind("NetworkPolicy"):
         selector = network_policy.decode_label_selector(
@@ -304,8 +323,8 @@ def _find_operator_pod_denial(
         if is_excluded or each.metadata.namespace != target.namespace:
             continue
         for rule in network_policy.policy_rules(each, INGRESS):
-            is_open = isinstance(number, str) or network_policy.allows_port(
-                rule, target, number, port.protocol
+            is_open = isinstance(target_port, str) or network_policy.allows_port(
+                rule, target, target_port, port.protocol
             )
             if is_open and network_policy.allows_peer(each, rule, INGRESS, source):
                 return None
@@ -314,7 +333,7 @@ def _find_operator_pod_denial(
                 key_of(found)
                 for found in network_policy.isolating_policies((each,), target, INGRESS)
             ]
-    return PolicyDenial(INGRESS, tuple(names), f"{number}/{port.protocol}") if names else None
+    return PolicyDenial(INGRESS, tuple(names), f"{target_port}/{port.protocol}") if names else None
 
 
 def _is_call_of_other_workload(
@@ -333,12 +352,14 @@ def _candidate_service_ports(call: NetworkCall, service: Service) -> tuple[Servi
     port, number = called_port(service, call), call.address.port
     if number and service.spec.cluster_ip == "None":
         return (ServicePort(number, number, protocol=port.protocol if port else "TCP"),)
+    # The matching port. Without one, a call with a number uses none, and any other may use all.
     return (port,) if port else () if number else service.spec.ports
 
 
 def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
     """Check that some client, and each kind of client that the Service is exposed to, gets in."""
     ports = service.spec.ports
+    # The ports that no client can reach, each with its (workload, denial).
     closed = [
         (p, d)
         for p in ports
@@ -360,13 +381,13 @@ def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator
             return
     for port, (_, denial) in closed[:1]:
         fix = f"allow port {denial.port}, or remove it from the Service"
-        weight = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
-        yield _report_unreachable_service(manifests, service, port, "any client", "", fix, weight)
-    for port, client, who in _exposed_ports(manifests, service):
+        severity = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
+        yield _report_unreachable_service(manifests, service, port, "any client", "", fix, severity)
+    for port, client, client_name in _exposed_ports(manifests, service):
         if _find_denial(manifests, client, service, port):
-            fix = f"add an ingress rule for {who}"
+            fix = f"add an ingress rule for {client_name}"
             yield _report_unreachable_service(
-                manifests, service, port, who, "", fix, Severity.WARNING, client
+                manifests, service, port, client_name, "", fix, Severity.WARNING, client
             )
             return
     if not closed:
@@ -391,14 +412,14 @@ def _with_caller(
             )
             and not why_not_cluster_dns(pod_from_template(call.caller))
         ):
-            says = FailureReason.DENIED
+            expected_reason = FailureReason.DENIED
             failed = report_failed_call(
-                manifests, call, SERVICE_UNREACHABLE, "gets no answer", "", True, says
+                manifests, call, SERVICE_UNREACHABLE, "gets no answer", "", True, expected_reason
             )
-            story = (*finding.story, *failed.story)
+            explanation = (*finding.story, *failed.story)
             return evolve(
                 finding,
-                story=story,
+                story=explanation,
                 experiment=failed.experiment,
                 assumes=finding.assumes and failed.assumes,
             )
@@ -420,32 +441,37 @@ def _exposed_ports(
     manifests: Manifests, service: Service
 ) -> Iterator[tuple[ServicePort, Peer, str]]:
     """Yield the ports that an Ingress or a load balancer exposes, with their kind of client."""
-    space = service.metadata.namespace
+    namespace = service.metadata.namespace
     has_own_controller = any(
-        each.namespace == space and any(word in each.name for word in _PROXY_NAMES)
+        each.namespace == namespace and any(word in each.name for word in _PROXY_NAMES)
         for each in all_pod_sources(manifests)
     )
     for ingress in () if has_own_controller else manifests.of_kind("Ingress"):
-        for way in ingress_routes(ingress):
-            if way.service == key_of(service) and (port := find_service_port(service, way.port)):
-                who = f"the controller of Ingress {way.of}, which runs in another namespace"
-                yield port, network_policy.INGRESS_PROXY, who
+        for route in ingress_routes(ingress):
+            if route.service == key_of(service) and (
+                port := find_service_port(service, route.port)
+            ):
+                client_name = (
+                    f"the controller of Ingress {route.of}, which runs in another namespace"
+                )
+                yield port, network_policy.INGRESS_PROXY, client_name
     if service.spec.type in ("LoadBalancer", "NodePort"):
-        who = f"clients outside the cluster (type {service.spec.type})"
+        client_name = f"clients outside the cluster (type {service.spec.type})"
         ports = service.spec.ports
         if all(
             _find_denial(manifests, network_policy.EXTERNAL_CLIENT, service, each) for each in ports
         ):
-            yield from ((port, network_policy.EXTERNAL_CLIENT, who) for port in ports)
+            yield from ((port, network_policy.EXTERNAL_CLIENT, client_name) for port in ports)
 
 
 _PROXY_NAMES = ("ingress", "traefik", "haproxy", "envoy", "kong")
+"""The parts of a workload's name that mark it as an Ingress controller."""
 
 
 def _check_misspelt_clients(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
     """Check for rules that admit only local pods with a label that is nearly a workload's."""
-    space, serving = service.metadata.namespace, selected_workloads(manifests, service)
-    local = [each for each in all_pod_sources(manifests) if each.namespace == space]
+    namespace, serving = service.metadata.namespace, selected_workloads(manifests, service)
+    local = [each for each in all_pod_sources(manifests) if each.namespace == namespace]
     for port in service.spec.ports[:1] if serving else ():
         clients = (
             network_policy.INGRESS_PROXY,
@@ -454,7 +480,7 @@ def _check_misspelt_clients(manifests: Manifests, service: Service) -> Iterator[
         if not all(_find_denial(manifests, each, service, port) for each in clients):
             return
         policies = manifests.of_kind("NetworkPolicy")
-        wanted = (
+        admitted_labels = (
             label
             for each in network_policy.isolating_policies(
                 policies, _workload_as_peer(manifests, serving[0]), INGRESS
@@ -466,13 +492,15 @@ def _check_misspelt_clients(manifests: Manifests, service: Service) -> Iterator[
             ).match_labels.items()
         )
         present = {f"{k}={v}" for each in local for k, v in each.labels.items()}
-        for text in (f"{key}={value}" for key, value in wanted):
-            if text not in present and (near := get_close_matches(text, sorted(present), 1, 0.9)):
+        for text in (f"{key}={value}" for key, value in admitted_labels):
+            if text not in present and (
+                similar := get_close_matches(text, sorted(present), 1, 0.9)
+            ):
                 remark = f"; it admits pods with {text}, which no workload has"
-                fix, who = f"did you mean {near[0]}?", "any pod in the manifests"
+                fix, client_name = f"did you mean {similar[0]}?", "any pod in the manifests"
                 client = network_policy.INGRESS_PROXY
                 yield _report_unreachable_service(
-                    manifests, service, port, who, remark, fix, Severity.WARNING, client
+                    manifests, service, port, client_name, remark, fix, Severity.WARNING, client
                 )
                 return
 
@@ -481,7 +509,7 @@ def _report_unreachable_service(
     manifests: Manifests,
     service: Service,
     port: ServicePort,
-    who: str,
+    client_name: str,
     remark: str,
     fix: str,
     weight: Severity,
@@ -490,11 +518,11 @@ def _report_unreachable_service(
     denied = _find_denial(manifests, client, service, port)
     assert denied is not None
     target, denial = denied
-    story = (
+    explanation = (
         f"requests to Service {key_of(service)} on port {port.port} "
         f"{'are' if weight is Severity.WRONG else 'would be'} dropped: no ingress rule "
         f"of NetworkPolicy {', '.join(denial.policies)} allows port {denial.port} of "
-        f"{target.title} from {who}{remark}"
+        f"{target.title} from {client_name}{remark}"
     )
     policies = (e for e in manifests.of_kind("NetworkPolicy") if key_of(e) in denial.policies)
     experiment = Experiment(
@@ -511,16 +539,16 @@ def _report_unreachable_service(
     subject = f"Service {key_of(service)} port {port.port}"
     finding = ManifestFinding(
         SERVICE_UNREACHABLE,
-        (story,),
+        (explanation,),
         fix,
         weight,
         subject=subject,
         assumes=Assumption.CLIENTS.unless(remark or is_closed_database),
         mentions=(target.kind_and_key,),
     )
-    is_shown = weight is Severity.WRONG
+    needs_experiment = weight is Severity.WRONG
     return _attribute_to_policy(
-        evolve(finding, experiment=experiment) if is_shown else finding, denial
+        evolve(finding, experiment=experiment) if needs_experiment else finding, denial
     )
 
 

@@ -64,13 +64,15 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_running_pod = isinstance(owner, Pod) and not is_unapplied(owner)
         if pod is None or is_running_pod or workload.namespace not in labels:
             continue
-        modes = labels[workload.namespace]
-        if (enforced := level_from_labels(modes)).violations(pod):
+        namespace_labels = labels[workload.namespace]
+        if (enforced := level_from_labels(namespace_labels)).violations(pod):
             yield _report_rejected(workload, pod, enforced, namespaces[workload.namespace])
             continue
         for mode in (WARN, AUDIT):
-            if found := (standard := level_from_labels(modes, mode)).violations(pod):
-                reasons = ", ".join(each.reason for each in found)
+            if violations := (standard := level_from_labels(namespace_labels, mode)).violations(
+                pod
+            ):
+                reasons = ", ".join(each.reason for each in violations)
                 yield ManifestFinding(
                     POD_SECURITY_NOT_ENFORCED,
                     (f'{workload.title} would violate the {mode} level "{standard}": {reasons}',),
@@ -85,7 +87,7 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
 def _report_rejected(
     workload: Workload, pod: Pod, standard: LevelVersion, namespace: Namespace
 ) -> ManifestFinding:
-    owner, found = workload.template_of, standard.violations(pod)
+    owner, violations = workload.template_of, standard.violations(pod)
     experiment = Experiment(
         workload_pods_pass_admission,
         (owner,),
@@ -93,9 +95,9 @@ def _report_rejected(
         FailureReason.POD_SECURITY,
         {"warm_up": 0},
     )
-    what = f"the pods of {workload.title}"
+    subject = f"the pods of {workload.title}"
     if isinstance(owner, Pod):
-        new, what = as_initial_object(owner), workload.title
+        new, subject = as_initial_object(owner), workload.title
         steps = (step_from_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
         experiment = Experiment(
             workload_pods_pass_admission,
@@ -106,7 +108,7 @@ def _report_rejected(
         )
     is_idle = getattr(owner.spec, "suspend", False) or getattr(owner.spec, "replicas", 1) == 0
     is_live = any(getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready"))
-    admitting = next(
+    admitting_level = next(
         level
         for level in reversed(LEVELS)
         if not LevelVersion(level, standard.version).violations(pod)
@@ -114,12 +116,12 @@ def _report_rejected(
     return ManifestFinding(
         PODS_REJECTED,
         (
-            f'Pod Security rejects {what}: the namespace enforces "{standard}", which forbids '
-            f"{', '.join(each.reason for each in found)}",
-            *(each.detail for each in found),
+            f'Pod Security rejects {subject}: the namespace enforces "{standard}", which forbids '
+            f"{', '.join(each.reason for each in violations)}",
+            *(each.detail for each in violations),
             *(("the pods that run now cannot be replaced",) if is_live else ()),
         ),
-        f"correct these fields, or label the namespace {ENFORCE_LABEL}={admitting}",
+        f"correct these fields, or label the namespace {ENFORCE_LABEL}={admitting_level}",
         Severity.WARNING if is_idle else Severity.WRONG,
         about=kind_and_key_of(owner),
         blames=("securityContext",),

@@ -68,22 +68,23 @@ def check_container_port_conflicts(manifests: Manifests) -> Iterator[ManifestFin
         containers.sort(key=lambda each: not each[1].ports)  # a declared port should stay
         found: dict[PortAndProtocol, ManifestFinding] = {}
         for (_, first), (path, second) in combinations(containers, 2):
-            ours, theirs = ports[first.name], ports[second.name]
-            shared = served[first.name].keys() & served[second.name].keys()
-            ours, theirs = (
-                known | {port: True for name, port in served[each].items() if name not in shared}
-                for known, each in ((ours, first.name), (theirs, second.name))
+            first_ports, second_ports = ports[first.name], ports[second.name]
+            shared_settings = served[first.name].keys() & served[second.name].keys()
+            first_ports, second_ports = (
+                known
+                | {port: True for name, port in served[each].items() if name not in shared_settings}
+                for known, each in ((first_ports, first.name), (second_ports, second.name))
             )
             if _ports_from_env_vars(first) != _ports_from_env_vars(
                 second
             ):  # not a shared block of settings
-                ours, theirs = (
-                    _ports_from_env_vars(first) | ours,
-                    _ports_from_env_vars(second) | theirs,
+                first_ports, second_ports = (
+                    _ports_from_env_vars(first) | first_ports,
+                    _ports_from_env_vars(second) | second_ports,
                 )
-            is_twin = evolve(first, name=second.name) == second
-            for port in sorted(ours.keys() & theirs.keys())[:1]:
-                is_certain = is_twin or (ours[port] and theirs[port])
+            is_duplicate = evolve(first, name=second.name) == second
+            for port in sorted(first_ports.keys() & second_ports.keys())[:1]:
+                is_certain = is_duplicate or (first_ports[port] and second_ports[port])
                 if is_certain or port not in found:
                     found[port] = _report_port_conflict(
                         workload, first, second, path, port[0], is_certain
@@ -92,7 +93,10 @@ def check_container_port_conflicts(manifests: Manifests) -> Iterator[ManifestFin
 
 
 def _ports_from_env_vars(container: Container) -> dict[PortAndProtocol, bool]:
-    """Return the ports in variables such as ``PORT``, by which many programs choose theirs."""
+    """Return the ports in variables such as ``PORT``, by which many programs choose theirs.
+
+    Each maps to False, because the container is not certain to open it.
+    """
     return {
         (int(value), "TCP"): False
         for each in container.rest.get("env") or ()
@@ -131,7 +135,10 @@ def _probed_ports(container: Container) -> set[int | str]:
 def _container_ports(
     manifests: Manifests, workload: Workload, container: Container
 ) -> dict[PortAndProtocol, bool]:
-    """Return the container's ports, each with whether more than ``ports`` says that it is open."""
+    """Return the container's ports, each with whether it is certain to be open.
+
+    An entry in ``ports`` alone is not certain. A probe, a setting or a behaviour annotation is.
+    """
     settings, probed = (
         _command_and_env_text(manifests, workload, container),
         _probed_ports(container),
@@ -205,11 +212,17 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """
     if manifests.of_kind("Node"):
         return
-    users = [(w, ports) for w in all_pod_sources(manifests) if (ports := _host_ports(w.spec))]
-    users.sort(key=lambda user: user[0].kind != "DaemonSet")
-    for (daemon, taken), (other, wanted) in combinations(users, 2):
+    with_host_ports = [
+        (w, ports) for w in all_pod_sources(manifests) if (ports := _host_ports(w.spec))
+    ]
+    with_host_ports.sort(key=lambda entry: entry[0].kind != "DaemonSet")
+    for (daemon, daemon_ports), (other, other_ports) in combinations(with_host_ports, 2):
+        # Two host ports clash if number and protocol are equal, and their addresses overlap.
         shared = sorted(
-            a[0] for a in taken for b in wanted if a[:2] == b[:2] and (a == b or "" in (a[2], b[2]))
+            a[0]
+            for a in daemon_ports
+            for b in other_ports
+            if a[:2] == b[:2] and (a == b or "" in (a[2], b[2]))
         )
         is_running = other.replicas or other.kind == "DaemonSet"
         if daemon.kind != "DaemonSet" or not shared or not is_running:

@@ -64,8 +64,10 @@ KUBE_COMPONENT_PORTS = range(10_248, 10_260)
 
 
 HEALTH_PORTS = frozenset({9440, 9808, 13_133, 15_020, 15_021, 61_779})
-"""Default health ports of Cluster API providers, CSI drivers, the OpenTelemetry Collector, Istio
-and the AWS Load Balancer Controller.
+"""The default health ports of common programs.
+
+These are Cluster API providers, CSI drivers, the OpenTelemetry Collector, Istio and the AWS Load
+Balancer Controller.
 """
 
 IMAGE_HEALTH_PORTS = {
@@ -112,8 +114,8 @@ def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
     return (*sidecars, *workload.spec.containers)
 
 
-def _declared_ports(*some: Workload) -> tuple[int, ...]:
-    containers = (each for workload in some for each in _long_running_containers(workload))
+def _declared_ports(*workloads: Workload) -> tuple[int, ...]:
+    containers = (each for workload in workloads for each in _long_running_containers(workload))
     return tuple(sorted({port.container_port for each in containers for port in each.ports}))
 
 
@@ -133,19 +135,19 @@ _REMOTE_PORT_PATTERN = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
 def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> bool:
     """Return whether the port appears in a command line, environment or configuration file."""
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
-    given = {each.name for each in config_references(pod)}
+    referenced = {each.name for each in config_references(pod)}
     settings = [
         each.rest.get(name)
         for each in _long_running_containers(workload)
         for name in ("command", "args", "env")
     ]
     settings += [
-        each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in given
+        each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in referenced
     ]
     settings += [
         decoded_secret_values(each)
         for each in manifests.of_kind("Secret")
-        if kind_and_key_of(each) in given
+        if kind_and_key_of(each) in referenced
     ]
     return re.search(rf"\b{port}\b", _REMOTE_PORT_PATTERN.sub("", repr(settings))) is not None
 
@@ -162,8 +164,8 @@ def declared_ports_only_settings(*some: Workload) -> dict[str, Any]:
 
 def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     """Return the named probe and the pod's port that it targets, or None for no port."""
-    read = container.readiness_probe if name == "readiness" else probe_named(container, name)
-    probe = read or Probe()
+    declared = container.readiness_probe if name == "readiness" else probe_named(container, name)
+    probe = declared or Probe()
     handler = (
         probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
     )
@@ -199,32 +201,32 @@ def _report_probe(
     workload: Workload, container: Container, names: Sequence[str]
 ) -> ManifestFinding:
     """Report these probes, which all target the same closed port."""
-    is_name = isinstance(_probe_and_port(container, names[0])[1], str)
-    name = "readiness" if is_name and "readiness" in names else names[0]
+    is_named_port = isinstance(_probe_and_port(container, names[0])[1], str)
+    name = "readiness" if is_named_port and "readiness" in names else names[0]
     probe, port = _probe_and_port(container, name)
-    owner, opened = (workload.template_of,), declared_ports_only_settings(workload)
-    patience = wait_seconds(
+    owner, settings = (workload.template_of,), declared_ports_only_settings(workload)
+    wait_steps = wait_seconds(
         probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
     )
-    if name == "readiness" or (is_name and name == "startup"):
+    if name == "readiness" or (is_named_port and name == "startup"):
         effect = "the pod never becomes ready"
         experiment = Experiment(
             workload_pods_are_created_and_scheduled,
             owner,
-            patience,
+            wait_steps,
             FailureReason.NOT_READY,
-            opened,
+            settings,
         )
-    elif is_name:
+    elif is_named_port:
         effect = "the probe never runs, so a hung container is not restarted"
         hanging = {"behaviours": FrozenMap({container.image: Behaviour(hangs_after=1)})}
         experiment = Experiment(
-            liveness_probe_restarts_hung_container, owner, patience, "", hanging
+            liveness_probe_restarts_hung_container, owner, wait_steps, "", hanging
         )
     else:
         effect = "the container is restarted repeatedly"
         experiment = Experiment(
-            healthy_container_does_not_restart_loop, owner, patience * 4, "", opened
+            healthy_container_does_not_restart_loop, owner, wait_steps * 4, "", settings
         )
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
     probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
@@ -233,11 +235,11 @@ def _report_probe(
         (
             f"container {container.name} of {workload.title} has its {probes} on undeclared port "
             f"{port} (declared: {', '.join(listed) or 'none'}): "
-            + (effect if is_name else f"unless it listens on that port, {effect}"),
+            + (effect if is_named_port else f"unless it listens on that port, {effect}"),
         ),
         "declare the port if the container listens on it, or probe a declared port",
-        Severity.WRONG if is_name else Severity.WARNING,
-        assumes=Assumption.PORTS.unless(is_name),
+        Severity.WRONG if is_named_port else Severity.WARNING,
+        assumes=Assumption.PORTS.unless(is_named_port),
         about=kind_and_key_of(workload.template_of),
         subject=f"container {container.name} port {port}",
         blames=tuple(f"{each}Probe" for each in names),
@@ -295,16 +297,31 @@ def _has_unexposed_probe_port(manifests: Manifests, workload: Workload) -> bool:
 
 
 def _has_copied_ports(manifests: Manifests, workload: Workload) -> bool:
-    """Return whether another subcommand of its image lists the same, unused ports."""
-    own = workload.spec.containers[0]
-    if any(_probe_and_port(own, name)[1] for name in PROBE_TYPES) or any(
+    """Return whether its unused ports seem to be copied from another container.
+
+    That is one with the same image and the same ports, which runs another subcommand.
+    """
+    container = workload.spec.containers[0]
+    if any(_probe_and_port(container, name)[1] for name in PROBE_TYPES) or any(
         _is_port_mentioned(manifests, workload, each) for each in _declared_ports(workload)
     ):
         return False
-    twins = (
-        c for w in all_pod_sources(manifests) for c in w.spec.containers if c.image == own.image
+    same_image = (
+        c
+        for w in all_pod_sources(manifests)
+        for c in w.spec.containers
+        if c.image == container.image
     )
-    return len({command_line_of(c).partition(" -")[0] for c in twins if c.ports == own.ports}) > 1
+    return (
+        len(
+            {
+                command_line_of(c).partition(" -")[0]
+                for c in same_image
+                if c.ports == container.ports
+            }
+        )
+        > 1
+    )
 
 
 def _check_target_port(
@@ -317,6 +334,7 @@ def _check_target_port(
     if _targets_container_port(port, ports) or target in INJECTED_SIDECAR_PORT_NAMES:
         return
     is_headless = service.spec.cluster_ip == "None"
+    # Whether another port of this Service does reach a container.
     is_secondary = any(_targets_container_port(each, ports) for each in service.spec.ports)
     if isinstance(target, int) and is_secondary and _AUXILIARY_PORT_NAME_PATTERN.search(port.name):
         return  # programs open such ports by default
@@ -329,19 +347,19 @@ def _check_target_port(
         if is_open or is_headless or not all(c.ports for c in containers):
             return
     listed = ", ".join(sorted({f"{p.container_port}/{p.protocol} {p.name}".strip() for p in ports}))
-    weight = Severity.WARNING if isinstance(target, int) else Severity.WRONG
-    if weight is Severity.WRONG and is_headless:  # clients connect to the pod's own address
-        weight = Severity.NOTE if is_secondary else Severity.WARNING
-    elif weight is Severity.WRONG and (
+    severity = Severity.WARNING if isinstance(target, int) else Severity.WRONG
+    if severity is Severity.WRONG and is_headless:  # clients connect to the pod's own address
+        severity = Severity.NOTE if is_secondary else Severity.WARNING
+    elif severity is Severity.WRONG and (
         (is_secondary and not _is_port_name_misspelt(service, str(target), ports))
         or _are_non_probe_ports_exposed(manifests, serving[0], ports)
     ):
-        weight = Severity.WARNING  # probably for a feature that is switched off
+        severity = Severity.WARNING  # probably for a feature that is switched off
     elif is_secondary and _services_reach_all_ports(manifests, serving[0], ports):
-        weight = Severity.NOTE  # no declared port can have been meant
+        severity = Severity.NOTE  # no declared port can have been meant
     elif isinstance(target, int) and _has_copied_ports(manifests, serving[0]):
-        weight = Severity.NOTE
-    is_note = weight is Severity.NOTE
+        severity = Severity.NOTE
+    is_note = severity is Severity.NOTE
     detail = (
         ", so it would go unused" if is_note and is_headless else f" (declared: {listed or 'none'})"
     )
@@ -355,7 +373,7 @@ def _check_target_port(
         "remove the port, or declare it"
         if is_note
         else "set targetPort to the name or number of a container port with the same protocol",
-        weight,
+        severity,
         assumes=Assumption.PORTS.unless(
             isinstance(target, str) or _has_unexposed_probe_port(manifests, serving[0])
         ),

@@ -1,6 +1,7 @@
 """Runs of Jobs, and surge pods of rollouts, that get their node by preempting a server.
 
-Whether a pod must preempt depends on the free capacity, so the input must have its nodes.
+A server is a long-running workload. Whether a pod must preempt depends on the free capacity, so the
+input must have its nodes.
 """
 
 from __future__ import annotations
@@ -49,9 +50,11 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
         for each in workloads
     }
     servers = [each for each in workloads if each.spec.restart_policy == "Always"]
-    absent = {each.metadata.name for each in generate_pod_classes(manifests)}
-    ranked = (each for each in servers if each.spec.rest.get("priorityClassName") not in absent)
-    priorities = (specs[each.title].priority for each in ranked)
+    generated_classes = {each.metadata.name for each in generate_pod_classes(manifests)}
+    with_known_priority = (
+        each for each in servers if each.spec.rest.get("priorityClassName") not in generated_classes
+    )
+    priorities = (specs[each.title].priority for each in with_known_priority)
     lowest = min((each for each in priorities if each >= 0), default=None)
     suspects = [
         each
@@ -63,9 +66,9 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
     ]
     suspects.sort(key=lambda w: (w.kind == "Deployment", -effective_requests(w.spec).get("cpu", 0)))
     for workload in suspects[:MAX_EXPERIMENTS]:
-        found = reproduce_finding(_build_preemption_finding(workload, servers), config)
-        if found.shown is not None:
-            yield evolve(found, story=(f"{found.story[0]}: {found.shown.evidence[0]}",))
+        finding = reproduce_finding(_build_preemption_finding(workload, servers), config)
+        if finding.shown is not None:
+            yield evolve(finding, story=(f"{finding.story[0]}: {finding.shown.evidence[0]}",))
 
 
 def _build_preemption_finding(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding:

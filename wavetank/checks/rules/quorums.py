@@ -63,7 +63,7 @@ def check_quorum_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.kind != "StatefulSet" or workload.replicas < 2 or owner.status.ready_replicas:
             continue
         for container in workload.spec.containers:
-            if (is_declared := _needs_quorum(manifests, workload, container)) is not None:
+            if (is_declared := _quorum_certainty(manifests, workload, container)) is not None:
                 yield from _report_quorum_deadlock(manifests, workload, container, is_declared)
                 break
 
@@ -72,28 +72,35 @@ def _probe_handlers(probe: Probe | None) -> list[Any]:
     return [probe and probe.rest.get(name) for name in ("httpGet", "exec", "tcpSocket", "grpc")]
 
 
-def _needs_quorum(manifests: Manifests, workload: Workload, container: Container) -> bool | None:
-    """Return True if that is declared or known, False if the probe suggests it, or else None."""
+def _quorum_certainty(
+    manifests: Manifests, workload: Workload, container: Container
+) -> bool | None:
+    """Return how certain it is that the container needs a quorum to become ready.
+
+    True means that this is declared or known, False that its probe only suggests it, and None that
+    nothing does.
+    """
     settings = _container_config_text(manifests, workload, container)
     if _needs_jetstream_leader(workload, container, settings):
         return not re.search(r"\b(gateway|leafnodes)\b", settings)  # other clusters may vote
     if container.readiness_probe is None:
         return None
-    annotations, handler = pod_annotations_of(workload), _probe_handlers(container.readiness_probe)
-    asks_cluster = bool(_QUORUM_PROBE_PATTERN.search(repr(handler)))
+    annotations, handlers = pod_annotations_of(workload), _probe_handlers(container.readiness_probe)
+    probes_cluster = bool(_QUORUM_PROBE_PATTERN.search(repr(handlers)))
     declared = annotations.get(QUORUM_ANNOTATION, "")
     if (
-        asks_cluster
+        probes_cluster
         or container.liveness_probe is None
-        or handler == _probe_handlers(container.liveness_probe)
+        or handlers == _probe_handlers(container.liveness_probe)
     ):
         declared = declared or annotations.get(PODS_NEEDED_ANNOTATION, "")
     if declared.isdecimal():
+        # Only a quorum of at least 2 members can deadlock.
         return declared.lstrip("0") not in ("", "1") or None
-    path = (handler[0] or {}).get("path")
-    asks_cluster |= image_name_of(container) == "etcd" and path in ("/health", "/readyz")
-    is_likely = "quorum" in repr(handler) or (
-        asks_cluster and _PEER_BOOTSTRAP_PATTERN.search(settings)
+    path = (handlers[0] or {}).get("path")
+    probes_cluster |= image_name_of(container) == "etcd" and path in ("/health", "/readyz")
+    is_likely = "quorum" in repr(handlers) or (
+        probes_cluster and _PEER_BOOTSTRAP_PATTERN.search(settings)
     )
     return False if is_likely else None
 
@@ -133,23 +140,25 @@ def _report_quorum_deadlock(
     manifests: Manifests, workload: Workload, container: Container, is_declared: bool
 ) -> Iterator[ManifestFinding]:
     owner, settings = workload.template_of, {"quorums": FrozenMap({container.image: 2})}
-    kind = _healthz_probe_type(container) if image_name_of(container) == "nats" else ""
-    probe = f"the {kind or 'readiness'} probe of container {container.name} of {workload.title}"
-    needs = (
+    probe_type = _healthz_probe_type(container) if image_name_of(container) == "nats" else ""
+    probe = (
+        f"the {probe_type or 'readiness'} probe of container {container.name} of {workload.title}"
+    )
+    lead_in = (
         f"{probe} needs a quorum, but" if is_declared else f"{probe} seems to need a quorum, but"
     )
     headless = [s for s in services_of(manifests, workload) if s.spec.cluster_ip == "None"]
-    is_hidden = headless and not any(s.spec.publish_not_ready_addresses for s in headless)
-    publish = (
+    hides_unready_pods = headless and not any(s.spec.publish_not_ready_addresses for s in headless)
+    publish_advice = (
         f"set publishNotReadyAddresses: true on Service {headless[0].metadata.name}"
-        if is_hidden
+        if hides_unready_pods
         else ""
     )
     if owner.spec.pod_management_policy == "OrderedReady":
         yield ManifestFinding(
             QUORUM_DEADLOCK,
-            (f"{needs} OrderedReady starts no second pod until the first is ready",),
-            "set podManagementPolicy: Parallel" + (publish and f", and {publish}"),
+            (f"{lead_in} OrderedReady starts no second pod until the first is ready",),
+            "set podManagementPolicy: Parallel" + (publish_advice and f", and {publish_advice}"),
             Severity.WRONG if is_declared else Severity.WARNING,
             assumes=Assumption.BEHAVIOUR.unless(is_declared),
             about=kind_and_key_of(owner),
@@ -162,14 +171,15 @@ def _report_quorum_deadlock(
                 settings,
             ),
         )
-    elif is_hidden:
+    elif hides_unready_pods:
         yield ManifestFinding(
             QUORUM_DEADLOCK,
             (
-                f"{needs} Service {headless[0].metadata.name} has DNS records only for ready pods: "
+                f"{lead_in} Service {headless[0].metadata.name} "
+                f"has DNS records only for ready pods: "
                 "members that find each other by name never become ready",
             ),
-            publish,
+            publish_advice,
             Severity.WRONG if is_declared else Severity.WARNING,
             mentions=(workload.kind_and_key,),
             assumes=Assumption.BEHAVIOUR.unless(is_declared),

@@ -60,7 +60,7 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
     if not admission.has_policy:
         return
     demand: list[tuple[Workload, Pod]] = []
-    spaces = namespace_labels(manifests)
+    labels_by_namespace = namespace_labels(manifests)
     for workload in all_pod_sources(manifests):
         if workload.kind == "CronJob" or not workload.active_replicas:
             continue
@@ -68,7 +68,7 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
         spec, rejection = admission.review(Pod(meta, workload.spec))
         if not rejection:
             demand.append((workload, Pod(meta, spec)))
-        elif level_from_labels(spaces[workload.namespace]).violations(
+        elif level_from_labels(labels_by_namespace[workload.namespace]).violations(
             representative_pod(workload.template_of) or Pod(meta, spec)
         ):
             continue  # reported by ``rules/pod_security.py``
@@ -76,8 +76,8 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield _report_rejected_pod(workload, rejection)
     for quota in manifests.of_kind("ResourceQuota"):
         yield from _check_object_quota(admission, quota)
-        inside = [each for each in demand if each[0].namespace == quota.metadata.namespace]
-        yield from _check_pod_quota(admission, quota, inside)
+        in_namespace = [each for each in demand if each[0].namespace == quota.metadata.namespace]
+        yield from _check_pod_quota(admission, quota, in_namespace)
 
 
 def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
@@ -155,20 +155,20 @@ def _check_pod_quota(
     for workload, pod in valid:
         ledger.charge([pod], workload.active_replicas)
     for name in sorted({name for _, pod in valid for name in _exceeded_resources(ledger, pod)}):
-        users = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]
-        want = "needs" if len(users) == 1 else "together need"
+        consumers = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]
+        verb = "needs" if len(consumers) == 1 else "together need"
         yield ManifestFinding(
             QUOTA_REJECTS_PODS,
             (
                 f"{title} caps {name} at {format_quota_amount(name, ledger.hard(quota)[name])}, "
-                f"but {' and '.join(each.title for each in users)} {want} "
+                f"but {' and '.join(each.title for each in consumers)} {verb} "
                 f"{format_quota_amount(name, ledger.used(quota, name))}: some pods are never "
                 "created",
             ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
             subject=name,
-            mentions=tuple(each.kind_and_key for each in users),
+            mentions=tuple(each.kind_and_key for each in consumers),
             experiment=_quota_experiment(quota, *(workload for workload, _ in valid)),
         )
 
@@ -177,6 +177,7 @@ def _quota_experiment(quota: Any, *workloads: Workload) -> Experiment:
     """Return an experiment that creates the workloads once the quota is in force."""
     owners = tuple(each.as_scaled for each in workloads)
     steps = (step_from_actions(*(Apply(kind_and_key_of(each)) for each in owners)), *fair_rounds(8))
+    # With too many pods the experiment has no steps, so the finding gets no trace.
     is_small = sum(each.replicas for each in workloads) <= MAX_EXPERIMENT_PODS
     return Experiment(
         workload_pods_pass_admission,

@@ -71,9 +71,9 @@ def _binding_display_name(binding: AnyRoleBinding) -> str:
 
 def _service_account_subjects(binding: AnyRoleBinding) -> Iterator[tuple[int, str, str]]:
     """Yield (position, namespace, name) for each ServiceAccount among the binding's subjects."""
-    for number, subject in enumerate_list_field(binding.rest, "subjects"):
+    for index, subject in enumerate_list_field(binding.rest, "subjects"):
         if subject.get("kind") == "ServiceAccount":
-            yield number, namespace_of_subject(subject, binding), string_field(subject, "name")
+            yield index, namespace_of_subject(subject, binding), string_field(subject, "name")
 
 
 def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -119,16 +119,18 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
     used = {(each.namespace, service_account_name_of(each)) for each in all_pod_sources(manifests)}
     known, are_separate = sorted(defined | used), release_index_of(manifests).are_separate
     granted = {
-        (space, name)
+        (other_namespace, name)
         for b in _all_role_bindings(manifests)
-        for _, space, name in _service_account_subjects(b)
+        for _, other_namespace, name in _service_account_subjects(b)
     }
     for binding in _all_role_bindings(manifests):
         if binding.metadata.uid and not defined:
             continue
         bound = {(namespace, name) for _, namespace, name in _service_account_subjects(binding)}
-        for number, namespace, name in _service_account_subjects(binding):
-            is_in_use = namespace != "default" or any(space == namespace for space, _ in known)
+        for index, namespace, name in _service_account_subjects(binding):
+            is_in_use = namespace != "default" or any(
+                other_namespace == namespace for other_namespace, _ in known
+            )
             if (namespace, name) in known or (name == "default" and is_in_use):
                 continue
             others = [
@@ -139,22 +141,30 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
                     each in granted and are_separate(binding, f"ServiceAccount {'/'.join(each)}")
                 )
             ]
-            elsewhere = [space for space, other in others if other == name]
-            beside = [other for space, other in others if space == namespace]
+            other_namespaces = [
+                other_namespace for other_namespace, other in others if other == name
+            ]
+            names_in_namespace = [
+                other for other_namespace, other in others if other_namespace == namespace
+            ]
             severity = Severity.WARNING
-            if elsewhere:
-                hint = f", but the account {name} is in namespace {elsewhere[0]}"
-                advice = f"set the subject's namespace to {elsewhere[0]}"
-                if _lacks_explicit_namespace(manifests, f"ServiceAccount {elsewhere[0]}/{name}"):
+            if other_namespaces:
+                hint = f", but the account {name} is in namespace {other_namespaces[0]}"
+                advice = f"set the subject's namespace to {other_namespaces[0]}"
+                if _lacks_explicit_namespace(
+                    manifests, f"ServiceAccount {other_namespaces[0]}/{name}"
+                ):
                     severity, advice = Severity.NOTE, f"pass -n {namespace}, or {advice}"
-            elif beside and namespace != "kube-system" and not binding.metadata.uid:
+            elif names_in_namespace and namespace != "kube-system" and not binding.metadata.uid:
                 if _operator_may_create_account(manifests, namespace, name):
                     continue
-                meant = [
-                    e for e in beside if (namespace, e) not in granted or _is_similar_name(name, e)
+                intended = [
+                    e
+                    for e in names_in_namespace
+                    if (namespace, e) not in granted or _is_similar_name(name, e)
                 ]
-                severity = Severity.WARNING if meant else Severity.NOTE
-                hint = f", which is not in the manifests{did_you_mean(name, meant)}"
+                severity = Severity.WARNING if intended else Severity.NOTE
+                hint = f", which is not in the manifests{did_you_mean(name, intended)}"
                 advice = "add the ServiceAccount, or correct the subject's name"
             else:
                 continue
@@ -170,7 +180,7 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
                 severity,
                 about=kind_and_key_of(binding),
                 missing=f"ServiceAccount {namespace}/{name}",
-                field_path=f"subjects[{number}]",
+                field_path=f"subjects[{index}]",
             )
 
 
@@ -201,14 +211,14 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report a workload that runs as ``default`` although a bound account has its name."""
     workloads = all_pod_sources(manifests)
     bound = {
-        (space, name)
+        (namespace, name)
         for b in _all_role_bindings(manifests)
-        for _, space, name in _service_account_subjects(b)
+        for _, namespace, name in _service_account_subjects(b)
     }
-    idle = bound - {(each.namespace, service_account_name_of(each)) for each in workloads}
+    unused = bound - {(each.namespace, service_account_name_of(each)) for each in workloads}
     for each in workloads:
         names = (each.name + suffix for suffix in ("", "-sa", "-serviceaccount"))
-        name = next((name for name in names if (each.namespace, name) in idle), None)
+        name = next((name for name in names if (each.namespace, name) in unused), None)
         account = f"ServiceAccount {each.namespace}/{name}"
         if release_index_of(manifests).are_separate(each.template_of, account):
             continue
@@ -238,38 +248,39 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
         problems, severity = {}, Severity.WARNING
         assumed: list[tuple[Assumption, ...]] = []
         for need in needs:
-            start = f"{workload.title} {need.purpose} ({need.evidence}), but"
+            lead_in = f"{workload.title} {need.purpose} ({need.evidence}), but"
             if not _has_token(manifests, workload):
-                line = f"{start} its pods have no token for the API server"
+                line = f"{lead_in} its pods have no token for the API server"
                 problems[line] = "set automountServiceAccountToken: true"
                 assumed.append((Assumption.BEHAVIOUR,))
             elif missing := _missing_accesses(manifests, workload, need):
                 first, verbs = missing[0], ", ".join(each.verb for each in missing)
-                what = f"{verbs} {first.resource}" + (f".{first.group}" if first.group else "")
-                where = f"in namespace {first.namespace}" if first.namespace else "cluster-wide"
+                action = f"{verbs} {first.resource}" + (f".{first.group}" if first.group else "")
+                scope = f"in namespace {first.namespace}" if first.namespace else "cluster-wide"
                 kind = "Role" if first.namespace else "ClusterRole"
-                line = f"{start} {account} may not {what} {where}"
-                fix = f"let it {what} {where}, with a {kind} and a {kind}Binding"
-                if near := find_rbac_near_miss(manifests, workload, missing):
-                    line, fix = f"{line}: {near.cause}", near.fix
+                line = f"{lead_in} {account} may not {action} {scope}"
+                fix = f"let it {action} {scope}, with a {kind} and a {kind}Binding"
+                if near_miss := find_rbac_near_miss(manifests, workload, missing):
+                    line, fix = f"{line}: {near_miss.cause}", near_miss.fix
                     is_running = workload.replicas or workload.kind == "DaemonSet"
                     if (
-                        near.is_certain
+                        near_miss.is_certain
                         and is_running
                         and (first.group, first.resource) == LEASE_GROUP_RESOURCE
                     ):
                         line, severity = f"{line}, so no pod ever leads", Severity.WRONG
                 problems[line] = fix
-                if not near and _may_write_legacy_leader_lock(manifests, workload, first):
+                if not near_miss and _may_write_legacy_leader_lock(manifests, workload, first):
                     assumed.append((Assumption.LEASE_LOCK,))
                 else:
-                    assumed.append(Assumption.NO_GRANTS.unless(near and near.is_certain))
+                    assumed.append(Assumption.NO_GRANTS.unless(near_miss and near_miss.is_certain))
         if problems:
             yield ManifestFinding(
                 MISSING_PERMISSION,
                 tuple(problems),
                 "; ".join(dict.fromkeys(problems.values())),
                 severity,
+                # The problem that needs the fewest assumptions decides how certain the finding is.
                 assumes=min(assumed, key=lambda each: (len(each), Assumption.LEASE_LOCK in each)),
                 about=kind_and_key_of(workload.template_of),
                 field_path=f"{pod_spec_path(workload)}.serviceAccountName",
@@ -290,7 +301,10 @@ def _may_write_legacy_leader_lock(
 def _missing_accesses(
     manifests: Manifests, workload: Workload, need: RequiredAccess
 ) -> list[AccessAttributes]:
-    """Return what is lacking in the first of the need's namespaces; nothing if any will do."""
+    """Return the accesses that are denied in the first of the need's namespaces.
+
+    The list is empty if any one of those namespaces allows them all.
+    """
     policy, user = rbac_policy_of(manifests), service_account_user_of(workload)
     with_leases = {each.metadata.namespace for each in manifests.of_kind("Lease")}
 
@@ -303,7 +317,8 @@ def _missing_accesses(
         return is_allowed(policy, user, access)
 
     wanted = (
-        [each._replace(namespace=space) for each in need.accesses] for space in need.namespaces
+        [each._replace(namespace=namespace) for each in need.accesses]
+        for namespace in need.namespaces
     )
     missing = [[each for each in accesses if not is_met(each)] for accesses in wanted]
     return missing[0] if all(missing) else []
@@ -320,8 +335,8 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
         map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
     ):
         return False
-    spaces = {each.metadata.namespace for each in _all_role_bindings(manifests)}
-    if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):
+    namespaces = {each.metadata.namespace for each in _all_role_bindings(manifests)}
+    if any(policy.role_of(b) is None for s in namespaces for b, _ in policy.bindings_of(user, s)):
         return False
     accounts = {*map(key_of, manifests.of_kind("ServiceAccount"))}
     key = f"{workload.namespace}/{name}"
@@ -343,8 +358,8 @@ def _has_token(manifests: Manifests, workload: Workload) -> bool:
         f"{workload.namespace}/{service_account_name_of(workload)}",
     )
     accounts = (each.rest for each in manifests.of_kind("ServiceAccount") if key_of(each) == key)
-    stated = (each[field] for each in (workload.spec.rest, *accounts) if field in each)
-    return next(stated, True) is not False or any(
+    settings = (each[field] for each in (workload.spec.rest, *accounts) if field in each)
+    return next(settings, True) is not False or any(
         nested_object(volume, "projected")
         or "token" in string_field(nested_object(volume, "secret"), "secretName")
         for _, volume in enumerate_list_field(workload.spec.rest, "volumes")

@@ -1,4 +1,4 @@
-"""Reports the reader's warnings, such as duplicate keys, as findings at their own lines."""
+"""Reports the manifest parser's warnings, such as duplicate keys, at their own lines."""
 
 from __future__ import annotations
 
@@ -33,6 +33,7 @@ def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+    """Yield a finding for each warning, with the key by which similar ones are merged."""
     if not manifests.warnings:
         return
     documents: dict[tuple[str, int], list[tuple[SourceLocation, str]]] = {}
@@ -45,6 +46,7 @@ def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, Mani
     for warning in dict.fromkeys(manifests.warnings):
         place = warning.place
         neighbours = documents.get((place.file, place.document), ())
+        # The warning belongs to the last object of its document that starts at or before its line.
         above = (each for each in neighbours if each[0].line <= place.line)
         owner, title = max(above, key=lambda each: each[0].line, default=(place, ""))
         finding = ManifestFinding(

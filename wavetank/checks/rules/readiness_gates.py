@@ -81,20 +81,25 @@ def _is_condition_true(pod: Pod, type: str) -> bool:
 
 
 def _report_live_pod_gate(
-    name: str, workload: Workload | None, gate: str, closed: Sequence[Pod], total: int
+    name: str, workload: Workload | None, gate: str, blocked_pods: Sequence[Pod], total: int
 ) -> ManifestFinding:
-    state = condition(closed[0].status.conditions, gate)
+    gate_condition = condition(blocked_pods[0].status.conditions, gate)
     why = "no controller has set its condition"
-    if state is not None:
-        why = f"its condition is {state.status}: {state.message or state.reason}".removesuffix(": ")
-    is_certain = len(closed) == total and (state is None or state.reason not in IN_PROGRESS_REASONS)
-    pods = f"{len(closed)} of {format_count(total, 'pod')} of {name}"
-    owner = closed[0] if workload is None else workload.template_of
+    if gate_condition is not None:
+        why = (
+            f"its condition is {gate_condition.status}: "
+            f"{gate_condition.message or gate_condition.reason}"
+        ).removesuffix(": ")
+    is_certain = len(blocked_pods) == total and (
+        gate_condition is None or gate_condition.reason not in IN_PROGRESS_REASONS
+    )
+    pods = f"{len(blocked_pods)} of {format_count(total, 'pod')} of {name}"
+    owner = blocked_pods[0] if workload is None else workload.template_of
     return ManifestFinding(
         READINESS_GATE_CLOSED,
         (f"readiness gate {gate} keeps {pods} from being ready: {why}",),
         READINESS_GATE_ADVICE
-        if state is None
+        if gate_condition is None
         else "resolve what the condition reports, or remove the gate",
         Severity.WRONG if is_certain else Severity.WARNING,
         about=kind_and_key_of(owner),
@@ -125,13 +130,13 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
         if pod is None or is_ready or kind_and_key_of(owner) in live:
             continue
-        for number, gate in enumerate(readiness_gate_types(pod)):
-            path = f"{pod_spec_path(workload)}.readinessGates[{number}]"
-            if unbound := _why_no_target_group_binding(manifests, workload, gate):
+        for index, gate in enumerate(readiness_gate_types(pod)):
+            path = f"{pod_spec_path(workload)}.readinessGates[{index}]"
+            if cause_and_fix := _why_no_target_group_binding(manifests, workload, gate):
                 yield ManifestFinding(
                     READINESS_GATE_CLOSED,
-                    (f"readiness gate {gate} keeps {workload.title} unready: {unbound[0]}",),
-                    unbound[1],
+                    (f"readiness gate {gate} keeps {workload.title} unready: {cause_and_fix[0]}",),
+                    cause_and_fix[1],
                     Severity.WARNING,
                     about=kind_and_key_of(owner),
                     subject=gate,
@@ -171,22 +176,29 @@ def _why_no_target_group_binding(
         for each in manifests.resources
         if (each.qualified_kind, each.namespace) == (TARGET_BINDING, workload.namespace)
     }
-    selects = {
+    selects_workload = {
         each.metadata.name: workload.title in (w.title for w in selected_workloads(manifests, each))
         for each in manifests.of_kind("Service")
         if each.metadata.namespace == workload.namespace
     }
     if name not in bindings:
-        own = [n for n, e in bindings.items() if selects.get(e.get("spec.serviceRef.name", ""))]
-        if not own or name.startswith("k8s-"):  # the controller generates such names
+        own_bindings = [
+            n
+            for n, e in bindings.items()
+            if selects_workload.get(e.get("spec.serviceRef.name", ""))
+        ]
+        if not own_bindings or name.startswith("k8s-"):  # the controller generates such names
             return None
-        why = f"TargetGroupBinding {name} is not in the manifests; that of its Service is {own[0]}"
-        return why, f"set conditionType: {TARGET_HEALTH}{own[0]}"
+        why = (
+            f"TargetGroupBinding {name} is not in the "
+            f"manifests; that of its Service is {own_bindings[0]}"
+        )
+        return why, f"set conditionType: {TARGET_HEALTH}{own_bindings[0]}"
     service = bindings[name].get("spec.serviceRef.name", "")
     if bindings[name].get("spec.targetType", "") == "instance":
         why = f"TargetGroupBinding {name} registers nodes and not pods (targetType: instance)"
         return why, "use targetType: ip, or remove the gate"
-    if selects.get(service) is False:
+    if selects_workload.get(service) is False:
         why = f"TargetGroupBinding {name} is for Service {service}, which does not select its pods"
         return why, "name the TargetGroupBinding of the pods' own Service, or remove the gate"
     return None

@@ -116,39 +116,39 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         ):
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
-        near = find_closest_workload(manifests, service, service.spec.selector)
-        weight, unless = _grade_service_without_pods(manifests, service, near)
-        if weight is None:
+        closest = find_closest_workload(manifests, service, service.spec.selector)
+        severity, caveat = _grade_service_without_pods(manifests, service, closest)
+        if severity is None:
             continue
-        meant = find_intended_workload(manifests, service, service.spec.selector)
-        may_be_labelled = (unless and not meant) or any(
+        intended = find_intended_workload(manifests, service, service.spec.selector)
+        may_be_labelled = (caveat and not intended) or any(
             all(
                 each.labels.get(key, value) == value for key, value in service.spec.selector.items()
             )
-            and (unless or any_role_allows(manifests, ("patch", "update"), ("pods",)))
-            for each in near
+            and (caveat or any_role_allows(manifests, ("patch", "update"), ("pods",)))
+            for each in closest
         )
-        lacks_service = any(not services_of(manifests, each) for each in near)
+        lacks_service = any(not services_of(manifests, each) for each in closest)
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
             SERVICE_SELECTS_NO_PODS,
             (
                 f"{format_object_name('Service', meta.namespace, meta.name)} selects pods with "
                 f"{labels}, but no workload in its namespace has these labels, so it has no "
-                f"endpoints{unless}",
-                *map(describe_labels, near),
+                f"endpoints{caveat}",
+                *map(describe_labels, closest),
             ),
             "make its selector match the labels of a pod template",
-            weight,
-            assumes=Assumption.COMPLETE.unless(meant or lacks_service)
+            severity,
+            assumes=Assumption.COMPLETE.unless(intended or lacks_service)
             + Assumption.NO_LABELS.unless(not may_be_labelled),
             about=kind_and_key_of(service),
             field_path="spec.selector",
             missing=f"Pod {meta.namespace}/",
-            meant=meant,
+            meant=intended,
             experiment=Experiment(
                 service_request_reaches_listening_pod,
-                (service, *(each.template_of for each in near)),
+                (service, *(each.template_of for each in closest)),
                 requests,
             ),
         )
@@ -165,7 +165,10 @@ MIN_TYPO_SIMILARITY = 0.8
 
 
 def _may_relabel_pods(manifests: Manifests, namespace: str) -> bool:
-    """Most repositories grant that to something, so the namespace must use RBAC itself."""
+    """Return whether the namespace uses RBAC, and some role may patch or update pods.
+
+    Most repositories grant that to something, so the role alone proves little.
+    """
     users = (w for w in all_pod_sources(manifests) if w.spec.rest.get("serviceAccountName"))
     roles = (each.metadata for each in manifests.of_kind("Role"))
     uses_rbac = any(each.namespace == namespace for each in (*users, *roles))
@@ -173,42 +176,42 @@ def _may_relabel_pods(manifests: Manifests, namespace: str) -> bool:
 
 
 def _grade_service_without_pods(
-    manifests: Manifests, service: Any, near: Sequence[Workload]
+    manifests: Manifests, service: Any, closest: Sequence[Workload]
 ) -> tuple[Severity | None, str]:
     """Return the severity of a Service without pods, and a clause on how it may still get some.
 
     The severity is None if the manifests show that its pods are created or labelled elsewhere.
     """
-    wanted, meta = service.spec.selector, service.metadata
+    selector, meta = service.spec.selector, service.metadata
     workloads = all_pod_sources(manifests)
     for each in (w for w in workloads if w.namespace == meta.namespace):
-        lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
-        if len(lacking) == len(wanted):
+        lacking = [key for key in selector if each.labels.get(key) != selector[key]]
+        if len(lacking) == len(selector):
             continue
         if any(key in each.labels for key in lacking):
             is_role = all(
-                "role" in key and _ROLE_LABEL_PATTERN.search(wanted[key]) for key in lacking
+                "role" in key and _ROLE_LABEL_PATTERN.search(selector[key]) for key in lacking
             )
             if is_role and _may_relabel_pods(manifests, meta.namespace):
                 return None, ""  # the template has the role with which a pod starts
             continue
         if sets_pod_labels(manifests, each, lacking):
             return None, ""
-        if all(_ROLE_LABEL_PATTERN.search(key + wanted[key]) for key in lacking):
+        if all(_ROLE_LABEL_PATTERN.search(key + selector[key]) for key in lacking):
             if any_role_allows(manifests, ("patch", "update"), ("pods",)):
                 return None, ""
             return Severity.WARNING, f", unless pods are labelled {lacking[0]} at runtime"
-    is_meant = any(
-        labels_nearly_match(wanted, each.labels)
+    has_intended_workload = any(
+        labels_nearly_match(selector, each.labels)
         or (each.namespace, each.name) == (meta.namespace, meta.name)
         for each in workloads
         if not release_index_of(manifests).are_separate(service, each.template_of)
     )
     if has_operator(manifests):
-        if is_meant and near and not services_of(manifests, near[0]):
+        if has_intended_workload and closest and not services_of(manifests, closest[0]):
             return Severity.WARNING, ", unless an operator creates matching pods"
         return None, ""
-    if meta.namespace == "kube-system" and not is_meant:
+    if meta.namespace == "kube-system" and not has_intended_workload:
         return None, ""  # it selects the cluster's own pods
     is_routed = any(
         name == meta.name
@@ -216,11 +219,14 @@ def _grade_service_without_pods(
         for name, _ in _ingress_backends(ingress.spec.rest)
     )
     is_exposed = is_routed or service.spec.type != "ClusterIP"
-    is_spare = workloads and all(services_of(manifests, each) for each in near or workloads)
+    # The Service looks superfluous if the workloads have other Services.
+    is_spare = workloads and all(services_of(manifests, each) for each in closest or workloads)
     if release_index_of(manifests).count > 1:  # the input then shows its clients
         is_called = any(called_service(manifests, each) is service for each in all_calls(manifests))
         is_spare, is_exposed = True, is_routed or is_called or service.spec.type == "LoadBalancer"
-    return Severity.WARNING if is_spare and not (is_meant or is_exposed) else Severity.WRONG, ""
+    return Severity.WARNING if is_spare and not (
+        has_intended_workload or is_exposed
+    ) else Severity.WRONG, ""
 
 
 def labels_nearly_match(wanted: Mapping[str, str], labels: Mapping[str, str]) -> bool:
@@ -237,15 +243,20 @@ def labels_nearly_match(wanted: Mapping[str, str], labels: Mapping[str, str]) ->
 def find_closest_workload(
     manifests: Manifests, obj: Any, labels: Mapping[str, str]
 ) -> list[Workload]:
-    """Return the workload that was probably meant, if any, by its name and its matching labels."""
+    """Return a list with the workload that was probably meant, or an empty list.
 
-    def likeness(each: Workload) -> int:
+    The workload is chosen by its name and its matching labels.
+    """
+
+    def similarity(each: Workload) -> int:
         same = sum(each.labels.get(key) == value for key, value in labels.items())
         return same + int(each.name == obj.metadata.name)
 
     releases = release_index_of(manifests)
-    own = (e for e in all_pod_sources(manifests) if not releases.are_separate(obj, e.template_of))
-    return sorted(filter(likeness, own), key=likeness)[-1:]
+    same_release = (
+        e for e in all_pod_sources(manifests) if not releases.are_separate(obj, e.template_of)
+    )
+    return sorted(filter(similarity, same_release), key=similarity)[-1:]
 
 
 def find_intended_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:
@@ -253,11 +264,11 @@ def find_intended_workload(manifests: Manifests, obj: Any, labels: Mapping[str, 
     for each in all_pod_sources(manifests):
         is_served = obj.kind == "Service" and services_of(manifests, each)
         is_misspelt = any(is_typo(value, each.labels.get(key, "")) for key, value in labels.items())
-        is_alike = each.name == obj.metadata.name or (
+        is_similar = each.name == obj.metadata.name or (
             labels_nearly_match(labels, each.labels) and (is_misspelt or not is_served)
         )
         if (
-            is_alike
+            is_similar
             and "Job" not in each.kind
             and not release_index_of(manifests).are_separate(obj, each.template_of)
         ):
@@ -277,34 +288,34 @@ def describe_labels(workload: Workload) -> str:
 def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
     services = {key_of(each): each for each in manifests.of_kind("Service")}
     for ingress in manifests.of_kind("Ingress"):
-        space, absent = ingress.metadata.namespace, set()
+        namespace, absent = ingress.metadata.namespace, set()
         for name, port in dict.fromkeys(_ingress_backends(ingress.spec.rest)):
-            service = services.get(f"{space}/{name}")
+            service = services.get(f"{namespace}/{name}")
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
             if name in absent:
                 continue
             if service is None:
                 absent.add(name)
-                why, weight = "which is not in the manifests", Severity.WARNING
+                why, severity = "which is not in the manifests", Severity.WARNING
             elif all(port not in (each.port, each.name) for each in service.spec.ports):
-                why, weight = f"which has no port {port}", Severity.WRONG
+                why, severity = f"which has no port {port}", Severity.WRONG
             else:
                 continue
-            pods = () if service is None else selected_workloads(manifests, service)
+            workloads = () if service is None else selected_workloads(manifests, service)
             backend_objects = (
-                () if service is None else (service, *(each.template_of for each in pods))
+                () if service is None else (service, *(each.template_of for each in workloads))
             )
             yield ManifestFinding(
                 INGRESS_BACKEND_MISSING,
                 (
-                    f"{format_object_name('Ingress', space, ingress.metadata.name)} sends "
+                    f"{format_object_name('Ingress', namespace, ingress.metadata.name)} sends "
                     f"requests to Service {name}, {why}: clients get HTTP 503",
                 ),
                 "point the backend at an existing Service and one of its ports",
-                weight,
-                subject=f"Service {space}/{name}",
-                missing="" if service else f"Service {space}/{name}",
+                severity,
+                subject=f"Service {namespace}/{name}",
+                missing="" if service else f"Service {namespace}/{name}",
                 assumes=Assumption.STRICT_INGRESS.unless(
                     service is None
                     or _is_for_traefik(ingress)
@@ -314,15 +325,18 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     service_request_reaches_listening_pod,
                     (ingress, *backend_objects),
-                    (request_ingress(f"{space}/{name}", port),),
+                    (request_ingress(f"{namespace}/{name}", port),),
                 ),
             )
 
 
 def _is_for_traefik(ingress: Any) -> bool:
-    """Traefik matches a backend only with a Service's ports, unlike ingress-nginx."""
-    older = ingress.metadata.annotations.get("kubernetes.io/ingress.class", "")
-    return "traefik" in (ingress.spec.rest.get("ingressClassName") or older)
+    """Return whether the Ingress is of a Traefik class.
+
+    Traefik matches a backend only with a Service's ports, unlike ingress-nginx.
+    """
+    legacy_class = ingress.metadata.annotations.get("kubernetes.io/ingress.class", "")
+    return "traefik" in (ingress.spec.rest.get("ingressClassName") or legacy_class)
 
 
 def _ingress_backends(spec: Any) -> Iterator[tuple[str, Any]]:

@@ -68,7 +68,7 @@ PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 """A probe for whether a container listens.
 
-With :data:`DEFAULT_CONTAINER_BEHAVIOUR`, all ports open together.
+With ``DEFAULT_CONTAINER_BEHAVIOUR``, all ports open together.
 """
 
 
@@ -80,46 +80,45 @@ def check_rollout_traffic(
     Headless Services are skipped, since their clients choose a pod without kube-proxy. So are the
     Services in ``down``, by kind and key, which are already known to have an outage.
     """
-    alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
+    groups: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         serving = services_of(manifests, workload)
-        reached = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
+        proxied = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
         if (
             workload.kind in ROLLING_UPDATE_KINDS
-            and reached
+            and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
-            alike.setdefault(_lifecycle_signature(workload), []).append((workload, reached))
-    for group in alike.values():
+            groups.setdefault(_lifecycle_signature(workload), []).append((workload, proxied))
+    for group in groups.values():
         run = _find_failing_run(config, *group[0])
         if run is not None:
             yield _report_failed_requests(run, [workload for workload, _ in group], group[0][1][0])
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
-    """Return how the workload's pods become ready and stop, and in which order they are
-    replaced.
-    """
+    """Return how the workload's pods become ready and stop, and how they are replaced."""
     spec = workload.template_of.spec
-    order = spec.strategy if workload.kind == "Deployment" else spec.update_strategy
+    strategy = spec.strategy if workload.kind == "Deployment" else spec.update_strategy
     containers = tuple(
         (each.readiness_probe is not None, each.rest.get("lifecycle"))
         for each in workload.spec.containers
     )
     grace = workload.spec.termination_grace_period_seconds
-    return workload.kind, order, workload.replicas > 1, frozenset(containers), grace
+    return workload.kind, strategy, workload.replicas > 1, frozenset(containers), grace
 
 
 def _find_failing_run(
-    whole: KubeConfig, workload: Workload, serving: Sequence[Service]
+    full_config: KubeConfig, workload: Workload, serving: Sequence[Service]
 ) -> Run[Any] | None:
-    """Return a run with a failed request that a readiness probe and preStop hook would prevent, or
-    None.
+    """Return a run with a failed request, or None.
+
+    Only a failure that a readiness probe and a preStop hook would prevent counts.
     """
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
-        build_small_cluster_config(whole, (*serving, owner)),
+        build_small_cluster_config(full_config, (*serving, owner)),
         warm_up=WARM_UP_ROUNDS,
         max_user_operations=1,
         behaviours=FrozenMap(
@@ -131,9 +130,9 @@ def _find_failing_run(
         return None
     template = owner.spec.template
     template = evolve(template, spec=with_graceful_lifecycle(template.spec))
-    careful = evolve(owner, spec=evolve(owner.spec, template=template))
+    graceful = evolve(owner, spec=evolve(owner.spec, template=template))
     if _has_failed_request(
-        _simulate_rollout(evolve(config, objects=(*config.objects[:-1], careful)), careful)
+        _simulate_rollout(evolve(config, objects=(*config.objects[:-1], graceful)), graceful)
     ):
         return None
     return _without_idle_steps(run)
@@ -149,8 +148,9 @@ def _simulate_rollout(config: KubeConfig, owner: Any) -> Run[Any]:
 
 
 def _has_failed_request(run: Run[Any]) -> bool:
-    """Return whether a request failed. Other rollout failures are left to the routine
-    operations.
+    """Return whether a request failed.
+
+    Other rollout failures are left to the routine operations.
     """
     return (
         bool(run.findings)
@@ -181,39 +181,39 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
         if after is not state or action is run.actions[-1]:
             kept.append(action)
         state = after
-    again = Run(run.model, run.config, run.checker)
+    replay = Run(run.model, run.config, run.checker)
     for action in kept:
-        again.try_step(action)
-    return again if again.findings else run
+        replay.try_step(action)
+    return replay if replay.findings else run
 
 
 def _report_failed_requests(
-    run: Run[Any], alike: Sequence[Workload], service: Service
+    run: Run[Any], workloads: Sequence[Workload], service: Service
 ) -> ManifestFinding:
     """Turn the run into a finding about these workloads."""
     trace = build_trace(run, None, "ordinary day", None)
-    is_early = FailureReason.NOT_LISTENING in reasons_in(trace.evidence)
-    why, suggestion = EARLY_READINESS_EXPLANATION if is_early else EARLY_EXIT_EXPLANATION
-    hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
-    needs_sleep = not is_early or not any("preStop" in each for each in hooks)
-    if is_early and needs_sleep:
+    is_ready_too_early = FailureReason.NOT_LISTENING in reasons_in(trace.evidence)
+    why, suggestion = EARLY_READINESS_EXPLANATION if is_ready_too_early else EARLY_EXIT_EXPLANATION
+    hooks = (each.rest.get("lifecycle") or () for each in workloads[0].spec.containers)
+    needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
+    if is_ready_too_early and needs_sleep:
         suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
-    story = [
-        f"{alike[0].title}: during a rollout, some requests to Service {service.metadata.name} "
+    explanation = [
+        f"{workloads[0].title}: during a rollout, some requests to Service {service.metadata.name} "
         f"fail although other pods could serve them: {why}",
     ]
-    story += describe_similar_objects([each.title for each in alike[1:]])
+    explanation += describe_similar_objects([each.title for each in workloads[1:]])
     return ManifestFinding(
         ROLLOUT_DROPS_REQUESTS,
-        tuple(story),
+        tuple(explanation),
         suggestion,
         Severity.WARNING,
         about=kind_and_key_of(service),
-        mentions=(alike[0].kind_and_key,),
+        mentions=(workloads[0].kind_and_key,),
         remedies=(Remedy.PRE_STOP,) * needs_sleep,
         shown=trace,
         happened=summarize_run(run, with_evidence=True)[:-1],
-        blames=("readinessProbe",) if is_early else (),
+        blames=("readinessProbe",) if is_ready_too_early else (),
     )
 
 

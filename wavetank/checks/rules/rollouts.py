@@ -75,28 +75,35 @@ ROLLOUT_UNDECIDED = FindingType(
 
 
 def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[ManifestFinding]:
-    """Yield rollout findings, given that all pods fit. A float ``ends`` is a monotonic time."""
-    left = ends if callable(ends) else start_deadline(ends - time.monotonic())
+    """Yield rollout findings, given that all pods of the demand ``wanted`` fit.
+
+    ``ends`` is the deadline: a function that returns the time left, or a monotonic time.
+    """
+    time_left = ends if callable(ends) else start_deadline(ends - time.monotonic())
     manifests = wanted.manifests
-    tight: list[Workload] = []
+    need_surge: list[Workload] = []
     for workload in top_level_workloads(manifests):
         if workload.kind != "Deployment" or not workload.replicas:
             continue
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
-        steps = ResolvedStrategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
-        if steps.max_unavailable >= workload.replicas:
+        limits = ResolvedStrategy.of(
+            workload.replicas, strategy.max_surge, strategy.max_unavailable
+        )
+        if limits.max_unavailable >= workload.replicas:
             yield from _check_full_unavailability(manifests, workload)
-        elif steps.max_unavailable == 0:
-            tight.append(workload)
-    if len(tight) > 1 and isinstance(_solve_with_surge_pods(tight, wanted, left), Feasible):
+        elif limits.max_unavailable == 0:
+            need_surge.append(workload)
+    if len(need_surge) > 1 and isinstance(
+        _solve_with_surge_pods(need_surge, wanted, time_left), Feasible
+    ):
         return
-    for place, workload in enumerate(tight):
-        if left() <= 0:
-            yield _report_timeout(tight[place:])
+    for index, workload in enumerate(need_surge):
+        if time_left() <= 0:
+            yield _report_timeout(need_surge[index:])
             return
-        yield from _check_surge_capacity(workload, wanted, left)
+        yield from _check_surge_capacity(workload, wanted, time_left)
 
 
 def _solve_with_surge_pods(
@@ -106,14 +113,15 @@ def _solve_with_surge_pods(
 
     If all the extra pods fit together, each fits alone.
     """
-    problem, more = wanted.problem, {workload.title: workload for workload in surging}
+    problem, not_yet_added = wanted.problem, {workload.title: workload for workload in surging}
+    # Add the surge pod to the workload's own group if possible. Else it gets a new group.
     groups = tuple(
         evolve(each, count=each.count + 1)
-        if _constraints_ignore_revision(each) and more.pop(each.name, None) is not None
+        if _constraints_ignore_revision(each) and not_yet_added.pop(each.name, None) is not None
         else each
         for each in problem.groups
     )
-    groups += tuple(wanted.template(workload, 1, "next") for workload in more.values())
+    groups += tuple(wanted.template(workload, 1, "next") for workload in not_yet_added.values())
     return decide_feasibility(evolve(problem, groups=groups), left=left)
 
 
@@ -172,24 +180,24 @@ def _can_preempt_for_surge(workload: Workload, wanted: PodDemand, left: TimeLeft
     kept = [each for each in problem.groups if each.spec.priority >= preemption_threshold(surging)]
     if not victims and len(kept) == len(problem.groups):
         return False
-    emptied = apply_steps(problem, victims, (*kept, surging))
-    return isinstance(decide_feasibility(emptied, left=left), Feasible)
+    without_victims = apply_steps(problem, victims, (*kept, surging))
+    return isinstance(decide_feasibility(without_victims, left=left), Feasible)
 
 
 def check_daemon_set_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect that a DaemonSet's surge pod conflicts with the old pod's host ports."""
     for workload in daemon_sets_of(manifests):
-        owner, by = workload.template_of, _host_port_fields(workload)
-        if by and resolve_max_surge(owner, 1):
+        owner, port_fields = workload.template_of, _host_port_fields(workload)
+        if port_fields and resolve_max_surge(owner, 1):
             yield ManifestFinding(
                 ROLLOUT_STUCK,
                 (
                     f"{workload.title} starts a new pod before it stops the old one (maxSurge), "
-                    f"but with {by[0]} both need the same host port",
+                    f"but with {port_fields[0]} both need the same host port",
                 ),
                 "set maxSurge: 0 and maxUnavailable: 1",
                 about=kind_and_key_of(owner),
-                blames=by,
+                blames=port_fields,
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (owner,),
@@ -288,10 +296,10 @@ def check_paused_deployments(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in top_level_workloads(manifests):
         if workload.kind == "Deployment" and workload.template_of.spec.paused:
             is_new = not workload.template_of.status.replicas
-            what = "it never creates pods" if is_new else "changes to it are not rolled out"
+            effect = "it never creates pods" if is_new else "changes to it are not rolled out"
             yield ManifestFinding(
                 DEPLOYMENT_PAUSED,
-                (f"{workload.title} has paused: true, so {what}",),
+                (f"{workload.title} has paused: true, so {effect}",),
                 "remove spec.paused, or run kubectl rollout resume",
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),

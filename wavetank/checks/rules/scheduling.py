@@ -60,17 +60,20 @@ HONOR_TAINTS_ADVICE = (
 def check_placement(
     manifests: Manifests, config: KubeConfig, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
-    """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
-    wanted = PodDemand(_without_blocked_workloads(manifests), config.nodes)
-    answer = _solve_placement(wanted, left)
-    if isinstance(answer, Infeasible) and possible_victims(wanted.problem, wanted.problem.groups):
-        answer = _solve_placement(wanted, left, Question(preempt=True))
+    """Yield findings for pods that do not fit on the nodes, now or during a rollout.
+
+    ``left`` returns the time that remains for the solver.
+    """
+    demand = PodDemand(_without_blocked_workloads(manifests), config.nodes)
+    answer = _solve_placement(demand, left)
+    if isinstance(answer, Infeasible) and possible_victims(demand.problem, demand.problem.groups):
+        answer = _solve_placement(demand, left, Question(preempt=True))
         if isinstance(answer, Feasible):
-            steps, wanted = answer.steps, _with_victims_pending(wanted, answer.steps)
+            steps, demand = answer.steps, _with_victims_pending(demand, answer.steps)
             yield from _report_preemption(manifests, steps)
-            answer = _solve_placement(wanted, left)
+            answer = _solve_placement(demand, left)
     if isinstance(answer, Infeasible):
-        yield from _report_infeasible(wanted, answer, left)
+        yield from _report_infeasible(demand, answer, left)
     elif isinstance(answer, Undecided):
         yield ManifestFinding(
             PLACEMENT_UNDECIDED,
@@ -79,9 +82,9 @@ def check_placement(
             Severity.UNDECIDED,
         )
     else:
-        yield from check_rollouts(wanted, left)
+        yield from check_rollouts(demand, left)
         if estimate_pod_count(config) > MAX_EXPERIMENT_PODS:  # otherwise the runs are simulated
-            yield from _check_next_cron_job_runs(wanted, left)
+            yield from _check_next_cron_job_runs(demand, left)
 
 
 def _solve_placement(
@@ -103,11 +106,13 @@ def _without_blocked_workloads(manifests: Manifests) -> Manifests:
     }
     if not blocked:
         return manifests
-    kept = [nth for nth, obj in enumerate(manifests.objects) if kind_and_key_of(obj) not in blocked]
+    kept = [
+        index for index, obj in enumerate(manifests.objects) if kind_and_key_of(obj) not in blocked
+    ]
     return evolve(
         manifests,
-        objects=tuple(manifests.objects[nth] for nth in kept),
-        places=tuple(manifests.places[nth] for nth in kept if manifests.places),
+        objects=tuple(manifests.objects[index] for index in kept),
+        places=tuple(manifests.places[index] for index in kept if manifests.places),
     )
 
 
@@ -116,6 +121,7 @@ def _with_victims_pending(wanted: PodDemand, steps: Sequence[PlacementStep]) -> 
 
     A pod of negative priority is a placeholder or a filler, which may stay pending.
     """
+    # A step with a negative count removes pods.
     removals = [step for step in steps if step.count < 0]
     victims = Counter(s.group for s in removals if not s.group.tied and s.group.spec.priority >= 0)
     replacements = (evolve(group, count=count) for group, count in victims.items())
@@ -129,9 +135,9 @@ def _report_preemption(
 ) -> Iterator[ManifestFinding]:
     """Yield one warning for each workload that preempts. Victims precede their preemptor."""
     by_preemptor: dict[str, list[str]] = {}
-    for nth, step in enumerate(steps):
+    for index, step in enumerate(steps):
         if step.count < 0 and step.group.spec.priority >= 0:
-            later = (s for s in steps[nth:] if s.count > 0 and s.node == step.node)
+            later = (s for s in steps[index:] if s.count > 0 and s.node == step.node)
             by_preemptor.setdefault(next(later, step).group.name, []).append(step.pod)
     objects = {each.title: kind_and_key_of(each.template_of) for each in all_pod_sources(manifests)}
     for title, victims in by_preemptor.items():
@@ -153,8 +159,8 @@ def _check_next_cron_job_runs(wanted: PodDemand, left: TimeLeft) -> Iterator[Man
     """Report the CronJobs whose next run fits only by preempting running pods."""
     for group in with_next_jobs(wanted).problem.groups[len(wanted.problem.groups) :]:
         if left() > 0 and possible_victims(wanted.problem, (group,)):
-            busy = _with_pod_groups(wanted, (*wanted.problem.groups, group))
-            answer = _solve_placement(busy, left, Question(preempt=True))
+            with_job = _with_pod_groups(wanted, (*wanted.problem.groups, group))
+            answer = _solve_placement(with_job, left, Question(preempt=True))
             if isinstance(answer, Feasible):
                 yield from _report_preemption(wanted.manifests, answer.steps)
 

@@ -48,8 +48,9 @@ def _selected_codeployed_workloads(manifests: Manifests, obj: Any) -> list[Workl
 
 
 def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Report workloads that select another's pods. Jobs are skipped: their selector is
-    generated.
+    """Report the workloads that select another workload's pods.
+
+    Jobs are skipped, because their selector is generated.
     """
     by_selector: dict[tuple[str, LabelSelector], Workload] = {}
     for workload in top_level_workloads(manifests):
@@ -82,8 +83,8 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 def _is_scaled_to_zero_or_suspended(workload: Workload) -> bool:
     spec = workload.template_of.spec
-    is_parked = getattr(spec, "replicas", 1) == 0 and not workload.scaled_by
-    return is_parked or bool(getattr(spec, "suspend", False))
+    is_scaled_to_zero = getattr(spec, "replicas", 1) == 0 and not workload.scaled_by
+    return is_scaled_to_zero or bool(getattr(spec, "suspend", False))
 
 
 def _runs_different_program(server: Workload, other: Workload) -> bool:
@@ -97,13 +98,13 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     A named port is exempt, since it routes only to pods that define the name.
     """
     for service in manifests.of_kind("Service"):
-        meta, reached = service.metadata, _selected_codeployed_workloads(manifests, service)
-        for port in service.spec.ports if len(reached) > 1 else ():
+        meta, selected = service.metadata, _selected_codeployed_workloads(manifests, service)
+        for port in service.spec.ports if len(selected) > 1 else ():
             target = port.target_port or port.port
-            with_port = [each for each in reached if declares_port(each, target)]
+            with_port = [each for each in selected if declares_port(each, target)]
             without_port = [
                 each
-                for each in reached
+                for each in selected
                 if not (declares_port(each, target) or _is_scaled_to_zero_or_suspended(each))
             ]
             if service.spec.cluster_ip == "None":  # it routes nothing, and a Job's address is brief

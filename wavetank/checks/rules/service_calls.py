@@ -145,27 +145,28 @@ def _needs_cluster_dns(call: NetworkCall) -> bool:
     fields = call.caller.spec.rest
     if call.is_imported or nested_object(fields, "dnsConfig").keys() & {"nameservers", "searches"}:
         return False
-    is_chosen = fields.get("dnsPolicy") in ("Default", "None")
-    return not (is_chosen and call.address.host.rstrip(".").endswith(CLUSTER_DOMAIN))
+    is_explicit_policy = fields.get("dnsPolicy") in ("Default", "None")
+    return not (is_explicit_policy and call.address.host.rstrip(".").endswith(CLUSTER_DOMAIN))
 
 
 def _check_port(
     manifests: Manifests, call: NetworkCall, service: Service
 ) -> Iterator[ManifestFinding]:
-    number, port = call.address.port, called_port(service, call)
+    port_number, port = call.address.port, called_port(service, call)
     serving = selected_workloads(manifests, service)
     is_certain = call.blocks or not service_selects_caller(manifests, call, service)
-    if not number:
+    if not port_number:
         return
     if call.port_source is not None:
         call = call._replace(where=call.port_source[0], field_path=call.port_source[1])
     if service.spec.cluster_ip == "None":
         targets = (
-            {resolve_target_port(each, port) for each in serving} - {0, number} if port else ()
+            {resolve_target_port(each, port) for each in serving} - {0, port_number} if port else ()
         )
-        if targets and not any(declares_port(each, number) for each in serving):
+        if targets and not any(declares_port(each, port_number) for each in serving):
             why = (
-                f"Service {key_of(service)} is headless, so port {number} is not translated to "
+                f"Service {key_of(service)} is headless, "
+                f"so port {port_number} is not translated to "
                 f"the pods' port {min(targets)}"
             )
             fix = f"call port {min(targets)}"
@@ -173,37 +174,46 @@ def _check_port(
                 manifests, call, CALLED_PORT_MISSING, why, fix, is_certain, None
             )
         elif not port and serving and service.spec.ports and not call.address.is_implied:
-            behind = {resolve_target_port(each, p) for each in serving for p in service.spec.ports}
+            target_ports = {
+                resolve_target_port(each, p) for each in serving for p in service.spec.ports
+            }
             if (
                 is_certain
-                and number not in behind
-                and not any(declares_port(w, number) for w in serving)
+                and port_number not in target_ports
+                and not any(declares_port(w, port_number) for w in serving)
             ):
-                why = f"neither Service {key_of(service)} nor its pods declare port {number}"
-                fix = f"call port {min(behind)}, or declare port {number}"
+                why = f"neither Service {key_of(service)} nor its pods declare port {port_number}"
+                fix = f"call port {min(target_ports)}, or declare port {port_number}"
                 yield report_failed_call(
                     manifests, call, CALLED_PORT_MISSING, why, fix, False, None
                 )
     elif port is None and (is_certain or not call.address.is_implied):
         ports = service.spec.ports
-        meant = [
-            p.port for p in ports if any(resolve_target_port(each, p) == number for each in serving)
+        intended_ports = [
+            p.port
+            for p in ports
+            if any(resolve_target_port(each, p) == port_number for each in serving)
         ]
         why = f"Service {key_of(service)} has only port {', '.join(str(p.port) for p in ports)}"
-        why += f"; {number} is its targetPort" * bool(meant)
-        why += f"; {number} is the default of the URL or client" * call.address.is_implied
-        fix = f"call port {(meant or [ports[0].port])[0]}, or add port {number} to the Service"
-        found = report_failed_call(
+        why += f"; {port_number} is its targetPort" * bool(intended_ports)
+        why += f"; {port_number} is the default of the URL or client" * call.address.is_implied
+        fix = (
+            f"call port {(intended_ports or [ports[0].port])[0]}, "
+            f"or add port {port_number} to the Service"
+        )
+        finding = report_failed_call(
             manifests, call, CALLED_PORT_MISSING, why, fix, is_certain, FailureReason.NO_PORT
         )
         if call.address.is_implied and not call.blocks:  # the program may append a port
             variables = environment_of(manifests, call.caller.namespace, call.container)
-            given = {value for name, value in variables.items() if "_PORT" in name.upper()}
-            given -= {str(each.container_port) for each in call.container.ports}
-            if any(str(each.port) in given for each in ports):
+            configured_ports = {
+                value for name, value in variables.items() if "_PORT" in name.upper()
+            }
+            configured_ports -= {str(each.container_port) for each in call.container.ports}
+            if any(str(each.port) in configured_ports for each in ports):
                 return
-            found = evolve(found, assumes=(Assumption.CALLS,))
-        yield found
+            finding = evolve(finding, assumes=(Assumption.CALLS,))
+        yield finding
 
 
 def _check_pod_dns_name(
@@ -214,13 +224,13 @@ def _check_pod_dns_name(
     name, _, ordinal = host.rpartition("-")
     if rest[:1] != [service.metadata.name] or not ordinal.isdecimal():
         return
-    sets = [w for w in selected_workloads(manifests, service) if w.kind == "StatefulSet"]
-    owner = next((each for each in sets if each.name == name), None)
+    stateful_sets = [w for w in selected_workloads(manifests, service) if w.kind == "StatefulSet"]
+    owner = next((each for each in stateful_sets if each.name == name), None)
     if owner is None:
-        if not sets or manifests.may_make_more_pods:
+        if not stateful_sets or manifests.may_make_more_pods:
             return
-        why = f"the pods of Service {key_of(service)} are named {sets[0].name}-0 and so on"
-        fix = f"call {sets[0].name}-{ordinal}.{'.'.join(rest)}"
+        why = f"the pods of Service {key_of(service)} are named {stateful_sets[0].name}-0 and so on"
+        fix = f"call {stateful_sets[0].name}-{ordinal}.{'.'.join(rest)}"
     elif (spec := owner.template_of.spec).service_name != service.metadata.name:
         why = f"{owner.title} publishes its pods under serviceName {spec.service_name!r}"
         fix = "use the StatefulSet's serviceName in the name, or correct that field"
@@ -242,14 +252,15 @@ def _intended_service(manifests: Manifests, call: NetworkCall) -> tuple[str, str
     """Return the namespace and name that an address asks for, or None for an external one."""
     host = call.address.host.rstrip(".")
     labels = re.sub(rf"(\.svc)?(\.{re.escape(CLUSTER_DOMAIN)})?$", "", host, count=1).split(".")
-    spaces = _workload_namespaces(manifests) | {"default"}
+    namespaces = _workload_namespaces(manifests) | {"default"}
     if len(labels) == 1:
         return call.caller.namespace, labels[0]
-    if len(labels) <= 3 and (host.endswith((".svc", CLUSTER_DOMAIN)) or labels[-1] in spaces):
+    if len(labels) <= 3 and (host.endswith((".svc", CLUSTER_DOMAIN)) or labels[-1] in namespaces):
         return labels[-1], labels[-2]
+    # A StatefulSet pod and its Service, such as "db-0.db-headless".
     if len(labels) == 2 and re.search(r"-\d+$", labels[0]) and "-" in labels[1]:
         return call.caller.namespace, labels[1]
-    is_mistyped = len(labels) == 2 and any(is_typo(labels[1], each) for each in spaces)
+    is_mistyped = len(labels) == 2 and any(is_typo(labels[1], each) for each in namespaces)
     return (labels[1], labels[0]) if is_mistyped else None
 
 
@@ -263,11 +274,11 @@ def _check_missing_service(manifests: Manifests, call: NetworkCall) -> Iterator[
 
 
 def _explain_missing_service(
-    manifests: Manifests, call: NetworkCall, space: str, name: str
+    manifests: Manifests, call: NetworkCall, namespace: str, name: str
 ) -> Iterator[ManifestFinding]:
-    why = f"there is no Service {name} in namespace {space}"
-    workloads = [each for each in all_pod_sources(manifests) if each.namespace == space]
-    near = _find_similar_service(manifests, call, space, name)
+    why = f"there is no Service {name} in namespace {namespace}"
+    workloads = [each for each in all_pod_sources(manifests) if each.namespace == namespace]
+    similar = _find_similar_service(manifests, call, namespace, name)
     same_name = [
         each
         for each in workloads
@@ -275,12 +286,12 @@ def _explain_missing_service(
         and each.title != call.caller.title
         and each.kind not in ("Job", "CronJob")
     ]
-    if near is not None:
-        service, is_certain = near
+    if similar is not None:
+        service, is_certain = similar
         meta = service.metadata
         if _has_resolvable_alternative(manifests, call, service):
             return
-        if key_of(service) == f"{space}/{name}":
+        if key_of(service) == f"{namespace}/{name}":
             why = f"the name lacks a part of <service>.<namespace>{SERVICE_DNS_SUFFIX}"
         else:
             why += f" (the nearest is {key_of(service)})"
@@ -302,7 +313,7 @@ def _explain_missing_service(
                 manifests, call, CALLED_SERVICE_MISSING, why, fix, False, UNRESOLVED_NAME_REASON
             )
         elif call.address.port or ("." in call.address.host and not call.in_file):
-            why = f"Service {space}/{name} is not in the manifests"
+            why = f"Service {namespace}/{name} is not in the manifests"
             finding = report_failed_call(
                 manifests, call, CALLED_SERVICE_EXTERNAL, why, fix, False, None
             )
@@ -318,11 +329,11 @@ def _has_resolvable_alternative(manifests: Manifests, call: NetworkCall, service
 
 
 def _find_similar_service(
-    manifests: Manifests, call: NetworkCall, space: str, name: str
+    manifests: Manifests, call: NetworkCall, namespace: str, name: str
 ) -> tuple[Service, bool] | None:
     """Return the Service that was probably meant, and whether the evidence is strong."""
-    address, found = call.address, []
-    spaces = _workload_namespaces(manifests)
+    address, candidates = call.address, []
+    namespaces = _workload_namespaces(manifests)
     for _, service in sorted(services_by_key(manifests).items()):
         meta = service.metadata
         has_port = any(address.port in (p.port, p.target_port) for p in service.spec.ports)
@@ -332,33 +343,39 @@ def _find_similar_service(
             continue
         if meta.name == name:
             # Objects without a namespace are read into "default", but may be installed anywhere.
-            if meta.namespace != "default" or space == "default":
-                is_known = space in {*spaces, "default"} or is_typo(space, meta.namespace)
-                is_unsure = space == "default" == call.caller.namespace != meta.namespace
-                is_beside = call.blocks and meta.namespace == call.caller.namespace != "default"
-                is_known |= is_beside and _has_no_callers(manifests, service)
-                found.append((service, is_known and not is_unsure))
-            elif space in spaces and call.caller.namespace != "default":
-                found.append((service, False))
-        elif meta.namespace != space:
+            if meta.namespace != "default" or namespace == "default":
+                is_known = namespace in {*namespaces, "default"} or is_typo(
+                    namespace, meta.namespace
+                )
+                # A caller without a namespace may be installed into the Service's namespace.
+                is_unsure = namespace == "default" == call.caller.namespace != meta.namespace
+                is_in_own_namespace = (
+                    call.blocks and meta.namespace == call.caller.namespace != "default"
+                )
+                is_known |= is_in_own_namespace and _has_no_callers(manifests, service)
+                candidates.append((service, is_known and not is_unsure))
+            elif namespace in namespaces and call.caller.namespace != "default":
+                candidates.append((service, False))
+        elif meta.namespace != namespace:
             continue
         elif is_typo(name, meta.name) or normalize_service_name(name) == normalize_service_name(
             meta.name
         ):
-            found.append((service, True))
+            candidates.append((service, True))
         elif manifests.may_make_more_pods or (
             not call.blocks
             and release_index_of(manifests).are_separate(call.caller.template_of, service)
         ):
             continue
         elif (
-            is_certain := _is_service_name_variant(manifests, call, name, service, has_port)
+            is_certain := _name_variant_certainty(manifests, call, name, service, has_port)
         ) is not None:
-            found.append((service, is_certain))
+            candidates.append((service, is_certain))
         elif (has_port or not address.port) and _is_same_database(manifests, call, name, service):
-            found.append((service, False))
+            candidates.append((service, False))
+    # Prefer strong evidence, and then the most similar name.
     return max(
-        found, key=lambda e: (e[1], _name_similarity(name, e[0].metadata.name)), default=None
+        candidates, key=lambda e: (e[1], _name_similarity(name, e[0].metadata.name)), default=None
     )
 
 
@@ -366,7 +383,7 @@ def _name_similarity(one: str, other: str) -> float:
     return SequenceMatcher(None, one, other).ratio()
 
 
-def _is_service_name_variant(
+def _name_variant_certainty(
     manifests: Manifests, call: NetworkCall, name: str, service: Service, has_port: bool
 ) -> bool | None:
     """Judge a name with more or fewer words than the Service's, as Helm's full names cause.
@@ -376,20 +393,24 @@ def _is_service_name_variant(
     bundled database that nothing else calls. Another prefix or suffix may name a separate install.
     """
     address, other = call.address, service.metadata.name
-    is_inner = differs_by_inserted_words(name, other)
-    if not (is_inner or _differs_by_prefix_or_suffix(name, other)):
+    differs_inside = differs_by_inserted_words(name, other)
+    if not (differs_inside or _differs_by_prefix_or_suffix(name, other)):
         return None
     is_component = name.startswith(f"{other}-") or is_monitoring_name(other)
     if call.blocks:
         fits = has_port or not (address.port or is_component)
-        return (is_inner and not service_selects_caller(manifests, call, service)) if fits else None
+        return (
+            (differs_inside and not service_selects_caller(manifests, call, service))
+            if fits
+            else None
+        )
     is_uncalled = _has_no_callers(manifests, service)
     has_same_end = name.rpartition("-")[2] == other.rpartition("-")[2]
     is_same_port = has_port and not address.is_implied
-    is_unused_twin = is_uncalled and has_same_end and (has_port or not address.port)
-    if call.in_file or not (is_same_port or is_unused_twin):
+    is_unused_match = is_uncalled and has_same_end and (has_port or not address.port)
+    if call.in_file or not (is_same_port or is_unused_match):
         return None
-    return is_inner and is_uncalled and bool(_databases_behind(manifests, service))
+    return differs_inside and is_uncalled and bool(_databases_behind(manifests, service))
 
 
 def _is_same_database(manifests: Manifests, call: NetworkCall, name: str, service: Service) -> bool:

@@ -92,9 +92,9 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
             else:
                 fields = {"spec.selector.matchLabels": selector.match_labels if selector else {}}
                 effect = "the next version is rejected, because that field is immutable"
-            for number, each in enumerate(getattr(obj.spec, "volume_claim_templates", ())):
+            for index, each in enumerate(getattr(obj.spec, "volume_claim_templates", ())):
                 labels = (each.get("metadata") or {}).get("labels") or {}
-                fields[f"spec.volumeClaimTemplates[{number}].metadata.labels"] = labels
+                fields[f"spec.volumeClaimTemplates[{index}].metadata.labels"] = labels
             for path, labels in fields.items() if title not in stand_ins else ():
                 if keys := _version_labels(labels, obj.metadata.name):
                     yield ManifestFinding(

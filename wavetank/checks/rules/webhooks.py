@@ -78,9 +78,11 @@ def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
     for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
         for obj in manifests.of_kind(kind):
             for position, fields in enumerate_list_field(obj.rest, "webhooks"):
-                to = nested_object(fields, "clientConfig", "service")
-                if to and fields.get("rules") and fields.get("failurePolicy") != "Ignore":
-                    key = f"{string_field(to, 'namespace')}/{string_field(to, 'name')}"
+                service_ref = nested_object(fields, "clientConfig", "service")
+                if service_ref and fields.get("rules") and fields.get("failurePolicy") != "Ignore":
+                    key = "/".join(
+                        string_field(service_ref, each) for each in ("namespace", "name")
+                    )
                     service = services.get(key)
                     backends = () if service is None else selected_workloads(manifests, service)
                     yield _FailClosedWebhook(obj, position, fields, key, service, backends)
@@ -88,12 +90,15 @@ def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
 
 def _pod_startup_requests(workload: Workload) -> Iterator[tuple[str, AdmissionAttributes]]:
     """Yield (description, request) for each request on the way to a ready pod of the workload."""
-    pod, name = (
+    pod, bare_pod = (
         representative_pod(workload.template_of),
         Pod(ObjectMeta(workload.name, workload.namespace)),
     )
     yield "the creation", AdmissionAttributes(CREATE, pod)
-    yield "the scheduling (pods/binding)", AdmissionAttributes(CREATE, name, subresource="binding")
+    yield (
+        "the scheduling (pods/binding)",
+        AdmissionAttributes(CREATE, bare_pod, subresource="binding"),
+    )
     yield "the status updates (pods/status)", AdmissionAttributes(UPDATE, pod, pod, "status")
 
 
@@ -103,15 +108,17 @@ def _register_webhooks_experiment(
     """Return an experiment that registers the webhooks once their pods run."""
 
     def lose_all_pods(plane: ControlPlane) -> list[Action]:
-        noticing = (
+        endpoint_updates = (
             CatchUp(name) for name in plane.names if name.startswith(ENDPOINT_SLICE_CONTROLLER.name)
         )
-        return [*(DeletePod(key, force=True) for key in plane.pods), *noticing]
+        return [*(DeletePod(key, force=True) for key in plane.pods), *endpoint_updates]
 
     edits = []
     for name, obj in {kind_and_key_of(h.configuration): h.configuration for h in hooks}.items():
-        own = (each.name for each in hooks if kind_and_key_of(each.configuration) == name)
-        annotations = FrozenMap({BEHAVIOUR_ANNOTATION_PREFIX + each: "in-cluster" for each in own})
+        hook_names = (each.name for each in hooks if kind_and_key_of(each.configuration) == name)
+        annotations = FrozenMap(
+            {BEHAVIOUR_ANNOTATION_PREFIX + each: "in-cluster" for each in hook_names}
+        )
         edits.append(
             evolve(obj, metadata=ObjectMeta(obj.metadata.name, "", annotations=annotations))
         )
@@ -191,18 +198,18 @@ def _diagnose_backend(
         return _diagnose_missing_service(manifests, hook.service_key, is_dumped)
     if service.spec.type == "ExternalName":
         return None
-    number = nested_object(hook.fields, "clientConfig", "service").get("port", 443)
-    port = next((each for each in service.spec.ports if each.port == number), None)
+    port_number = nested_object(hook.fields, "clientConfig", "service").get("port", 443)
+    port = next((each for each in service.spec.ports if each.port == port_number), None)
     if port is None:
         ports = ", ".join(str(each.port) for each in service.spec.ports) or "none"
         advice = "set clientConfig.service.port to a port of the Service (the default is 443)"
-        return f"which has no port {number} (its ports: {ports})", advice, True
+        return f"which has no port {port_number} (its ports: {ports})", advice, True
     if not service.spec.selector:
         return None
     if not hook.backends:
         pods = (p.metadata for p in manifests.of_kind(Pod.kind))
-        wanted = service.spec.selector.items()
-        is_served = any(all(pod.labels.get(k) == v for k, v in wanted) for pod in pods)
+        selector = service.spec.selector.items()
+        is_served = any(all(pod.labels.get(k) == v for k, v in selector) for pod in pods)
         if is_served or (is_dumped and not all_pod_sources(manifests)):
             return None
         advice = "run the webhook's server, with the labels that the Service selects"
@@ -229,7 +236,7 @@ def _diagnose_missing_service(
 ) -> tuple[str, str, bool] | None:
     namespace, name = split_namespace_key(key)
     known = [split_namespace_key(key_of(each)) for each in manifests.of_kind(Service.kind)]
-    if elsewhere := [space for space, other in known if other == name]:
+    if elsewhere := [other_namespace for other_namespace, other in known if other == name]:
         why = f"but the Service {name} is in namespace {elsewhere[0]}"
         advice = f"set clientConfig.service.namespace to {elsewhere[0]}"
         if elsewhere == ["default"] and not is_dumped:  # the Service may state no namespace
@@ -237,7 +244,9 @@ def _diagnose_missing_service(
         return why, advice, True
     if is_dumped and not known:
         return None
-    hint = did_you_mean(name, [other for space, other in known if space == namespace])
+    hint = did_you_mean(
+        name, [other for other_namespace, other in known if other_namespace == namespace]
+    )
     return f"which is not in the manifests{hint}", "add the Service and its pods", False
 
 
@@ -245,7 +254,10 @@ def _diagnose_missing_service(
 
 
 class _WebhookDependency(NamedTuple):
-    """The recovery of a webhook needs the webhook at index ``on`` to admit ``what``."""
+    """A request that another webhook, or the same one, must admit for a webhook to recover.
+
+    ``on`` is the position of the admitting webhook in the list of all.
+    """
 
     on: int
     what: str
@@ -285,9 +297,9 @@ def _webhook_dependencies(
     endpoints = EndpointSlice(ObjectMeta(name, namespace, labels=labels))
     requests = [
         *(
-            (f"{what} of the pods of {workload.title}", request)
+            (f"{description} of the pods of {workload.title}", request)
             for workload in hook.backends
-            for what, request in _pod_startup_requests(workload)
+            for description, request in _pod_startup_requests(workload)
         ),
         (
             f"the EndpointSlices for the pods of {hook.backends[0].title}",
@@ -295,9 +307,9 @@ def _webhook_dependencies(
         ),
     ]
     for index, other in enumerate(hooks):
-        for what, request in requests:
+        for description, request in requests:
             if admission.calls(other.fields, request):
-                yield _WebhookDependency(index, what)
+                yield _WebhookDependency(index, description)
                 break
 
 
@@ -306,13 +318,13 @@ def _shortest_cycle(
 ) -> tuple[_WebhookDependency, ...]:
     """Return the shortest chain of waits that leads from a webhook back to it, or ()."""
     paths: list[tuple[_WebhookDependency, ...]] = [(each,) for each in waits[start]]
-    seen = set()
+    visited = set()
     for path in paths:  # grows: a breadth-first search
         last = path[-1].on
         if last == start:
             return path
-        if last not in seen:
-            seen.add(last)
+        if last not in visited:
+            visited.add(last)
             paths += [(*path, each) for each in waits[last]]
     return ()
 
@@ -382,7 +394,7 @@ def check_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
         ):
             continue
         experiment = _register_webhooks_experiment([hook], loses_pods=True)
-        applying, losing, *rounds = experiment.steps
+        apply_step, lose_pods_step, *rounds = experiment.steps
         yield ManifestFinding(
             WEBHOOK_DEADLOCK,
             (
@@ -398,7 +410,13 @@ def check_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
             about=kind_and_key_of(hook.configuration),
             experiment=evolve(
                 experiment,
-                steps=(applying, losing, step_from_actions(*(PassTime(10),) * 2), *rounds),
+                # Twenty seconds pass after the pods are lost, so that the leaders' Leases expire.
+                steps=(
+                    apply_step,
+                    lose_pods_step,
+                    step_from_actions(*(PassTime(10),) * 2),
+                    *rounds,
+                ),
                 settings={**experiment.settings, "controller_replicas": 2},
             ),
             field_path=f"webhooks[{hook.position}].rules",

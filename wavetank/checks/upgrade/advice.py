@@ -1,5 +1,7 @@
-"""Explains an upgrade's failures, and reports what the model does not simulate: Helm's own rules,
-lost data, and references from objects that are left out of the simulation.
+"""Explains an upgrade's failures, and reports what the model does not simulate.
+
+That is Helm's own rules, lost data, and references from objects that are left out of the
+simulation.
 """
 
 from __future__ import annotations
@@ -18,8 +20,8 @@ from wavetank.checks.upgrade.list_keys import check_duplicate_list_keys
 from wavetank.checks.upgrade.lost_permissions import check_lost_permissions
 from wavetank.checks.upgrade.patches import last_applied_manifest, patchable_manifest_of
 from wavetank.checks.upgrade.plan import (
+    HELM_RESOURCE_POLICY,
     HOOK_DELETE_POLICY_ANNOTATION,
-    KEEP,
     ManifestEntry,
     ObjectChange,
     Upgrade,
@@ -103,7 +105,7 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
     entry, facts, severity = change.entry, facts_of(evidence), Severity.WRONG
     path = next((each.field for each in getattr(facts.details, "causes", ())), "")
     is_quota = FailureReason.QUOTA in facts.reasons
-    story = [f"{upgrade.command} fails: {evidence}"]
+    explanation = [f"{upgrade.command} fails: {evidence}"]
     fix = "raise the quota" if is_quota else "change the object so that it is admitted"
     fixes: tuple[Fix, ...] = ()
     if change.old is not None:
@@ -113,36 +115,44 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
             paths = [f"spec.{name}" for name in _IMMUTABLE_STATEFUL_SET_FIELDS]
         elif entry.obj.kind == "PersistentVolumeClaim":
             paths = [f"spec.{name}" for name in new["spec"]]
-        found = [
+        differences = [
             each
-            for at in paths
+            for field_path in paths
             for each in find_differences(
-                at, _value_at_path(old, at), _value_at_path(new, at), _split_into_subfields
+                field_path,
+                _value_at_path(old, field_path),
+                _value_at_path(new, field_path),
+                _split_into_subfields,
             )
         ]
         if entry.obj.kind not in ("Secret", "ConfigMap"):
-            story += [
-                f"{at} changes from {_format_field_value(a)} to {_format_field_value(b)}"
-                for at, a, b in found[:3]
+            explanation += [
+                f"{field_path} changes from {_format_field_value(a)} to {_format_field_value(b)}"
+                for field_path, a, b in differences[:3]
             ]
-        path = found[0][0] if found else path
-        if [each[:2] for each in found] == [("spec.storageClassName", None)]:
+        path = differences[0][0] if differences else path
+        # The only difference is that a claim without a class now names one.
+        if [each[:2] for each in differences] == [("spec.storageClassName", None)]:
             severity = Severity.WARNING
-            story.append(
+            explanation.append(
                 "this is accepted only if the claim already has that class, as the default"
             )
         if not is_quota:
             field = re.sub(r"\[\d+]", "[]", path)
             fix = next(
                 f
-                for kind, at, f in _REJECTED_UPDATE_FIXES
-                if kind in ("", entry.obj.kind) and field.startswith(at)
+                for kind, field_path, f in _REJECTED_UPDATE_FIXES
+                if kind in ("", entry.obj.kind) and field.startswith(field_path)
             )
-            changed = [at for at in paths if _value_at_path(old, at) != _value_at_path(new, at)]
+            changed = [
+                field_path
+                for field_path in paths
+                if _value_at_path(old, field_path) != _value_at_path(new, field_path)
+            ]
             fixes = tuple(_immutable_field_fixes(change.old, entry, changed, fix))
     return ManifestFinding(
         types.UPGRADE_REJECTED.id,
-        tuple(story),
+        tuple(explanation),
         fix,
         severity,
         about=entry.name,
@@ -183,7 +193,10 @@ def _value_at_path(data: Any, path: str) -> Any:
 
 
 def _split_into_subfields(path: str, old: Any, new: Any) -> list[Difference] | None:
-    """Sort the fields, without the labels that the server adds to a Job. Unset ones stay whole."""
+    """Return the sorted subfields to compare, or None if either value is unset.
+
+    The labels that the server adds to a Job are left out.
+    """
     parts = None if None in (old, new) else pair_json_children(path, old, new)
     if parts and isinstance(old, dict):
         return sorted(e for e in parts if not e[0].endswith(("controller-uid", "job-name")))
@@ -198,14 +211,18 @@ def _format_field_value(value: Any) -> str:
 
 
 def explain_removal(upgrade: Upgrade, gone: ManifestEntry) -> tuple[str, str]:
-    """Return the effect of deleting an object that is in use, and the fix."""
-    usual = "running pods continue, but a new or restarted pod cannot start"
-    effect = _REMOVAL_EFFECTS.get(gone.obj.kind, usual)
-    keep = f", or annotate it with {KEEP}: keep first" if upgrade.tool == "helm" else ""
+    """Return the effect of deleting the object ``gone``, which is in use, and the fix."""
+    default_effect = "running pods continue, but a new or restarted pod cannot start"
+    effect = _REMOVAL_EFFECTS.get(gone.obj.kind, default_effect)
+    keep_advice = (
+        f", or annotate it with {HELM_RESOURCE_POLICY}: keep first"
+        if upgrade.tool == "helm"
+        else ""
+    )
     tool = "Flux" if upgrade.release.startswith("Kustomization ") else upgrade.command
     return (
         f"the new manifests lack it, so {tool} deletes it: {effect}",
-        f"keep the {gone.obj.kind} in the manifests, or remove the references to it{keep}",
+        f"keep the {gone.obj.kind} in the manifests, or remove the references to it{keep_advice}",
     )
 
 
@@ -232,18 +249,19 @@ def _check_claim_expansion(
         return
     name = storage_class_name_of(old.obj)
     known = upgrade.running | manifest_entries(upgrade.new)
-    if (of_class := known.get(f"StorageClass {name}")) is None:
+    if (storage_class := known.get(f"StorageClass {name}")) is None:
         return
     grown = evolve(old.obj, spec=evolve(old.obj.spec, resources=new.obj.spec.resources))
     plugin = check_claim_expansion(AdmissionAttributes(UPDATE, grown, old.obj))
     try:
+        # The plugin is a generator: it asks for the StorageClass, and returns a rejection or None.
         next(plugin)
-        plugin.send(CachedObject(of_class.obj, 1))
-    except StopIteration as end:
-        if end.value is not None:
+        plugin.send(CachedObject(storage_class.obj, 1))
+    except StopIteration as stop:
+        if stop.value is not None:
             yield ManifestFinding(
                 types.UPGRADE_REJECTED.id,
-                (f"{upgrade.command} fails: {end.value.message}",),
+                (f"{upgrade.command} fails: {stop.value.message}",),
                 f"set allowVolumeExpansion: true on StorageClass {name}, or keep the old size",
                 about=new.name,
                 field_path="spec.resources.requests.storage",
@@ -263,12 +281,12 @@ def _check_helm_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if new is None or old is None or "/crds/" in new.place.template:
             continue
         hook, policy = old.annotation(HELM_HOOK), old.annotation(HOOK_DELETE_POLICY_ANNOTATION)
-        is_left = ("install" in hook or "upgrade" in hook) and (
+        is_leftover_hook = ("install" in hook or "upgrade" in hook) and (
             old.is_live or "hook-succeeded" not in policy
         )
         if change.hook:
-            is_left &= upgrade.tool == "helm"  # server-side apply updates the old object
-            if is_left and "before-hook-creation" not in (
+            is_leftover_hook &= upgrade.tool == "helm"  # server-side apply updates the old object
+            if is_leftover_hook and "before-hook-creation" not in (
                 new.annotation(HOOK_DELETE_POLICY_ANNOTATION) or "before-hook-creation"
             ):
                 why, fix = (
@@ -277,14 +295,18 @@ def _check_helm_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
                 )
             else:
                 continue
-        elif is_left or (old.is_live and release and not is_in_release(old, release)):
-            why = "was created as a hook" if is_left else "belongs to no release, or to another"
+        elif is_leftover_hook or (old.is_live and release and not is_in_release(old, release)):
+            why = (
+                "was created as a hook"
+                if is_leftover_hook
+                else "belongs to no release, or to another"
+            )
             why += ", so Helm does not adopt it (invalid ownership metadata)"
             fix = "delete it before the upgrade, or pass --take-ownership to helm"
         else:
             continue
-        story = f"helm upgrade fails: {new.name} already exists. It {why}"
-        yield ManifestFinding(types.UPGRADE_REJECTED.id, (story,), fix, about=new.name)
+        explanation = f"helm upgrade fails: {new.name} already exists. It {why}"
+        yield ManifestFinding(types.UPGRADE_REJECTED.id, (explanation,), fix, about=new.name)
 
 
 def _check_deleted_service_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
@@ -302,11 +324,15 @@ def _check_deleted_service_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
                 users[key] = f"{obj.kind} {obj.metadata.name}"
     deleted = upgrade.deleted
     for key, user in users.items():
-        if gone := deleted.get(f"Service {key}"):
-            effect, fix = explain_removal(upgrade, gone)
-            story = f"{gone.name} is deleted while in use by {user}", effect
+        if removed := deleted.get(f"Service {key}"):
+            effect, fix = explain_removal(upgrade, removed)
+            explanation = f"{removed.name} is deleted while in use by {user}", effect
             yield ManifestFinding(
-                types.UPGRADE_REMOVES_USED_OBJECT.id, story, fix, about=gone.name, place=gone.place
+                types.UPGRADE_REMOVES_USED_OBJECT.id,
+                explanation,
+                fix,
+                about=removed.name,
+                place=removed.place,
             )
 
 
@@ -320,8 +346,8 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if each.title not in upgrade.running or each.title in (*before, *each.replaces):
             continue
         for service in upgrade.new.of_kind("Service"):
-            behind = selected_workloads(upgrade.new, service)
-            if [kind_and_key_of(workload.template_of) for workload in behind] == [each.title]:
+            selected = selected_workloads(upgrade.new, service)
+            if [kind_and_key_of(workload.template_of) for workload in selected] == [each.title]:
                 yield ManifestFinding(
                     types.UPGRADE_OUTAGE.id,
                     (
@@ -343,15 +369,16 @@ def _check_replaced_scalers(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     for each in upgrade.new.resources:
         if each.qualified_kind != SCALED_OBJECT or each.title in before:
             continue
-        for rival in [e for e in conflicting_scalers(each, old) if e.title not in ignored][:1]:
-            is_renamed = rival.kind == each.kind
+        for old_scaler in [e for e in conflicting_scalers(each, old) if e.title not in ignored][:1]:
+            is_renamed = old_scaler.kind == each.kind
             yield ManifestFinding(
                 types.UPGRADE_REJECTED.id,
                 (
-                    f"{upgrade.command} fails: KEDA rejects {each.title}, because {rival.kind} "
-                    f"{rival.name} still scales its target when the new object is created",
+                    f"{upgrade.command} fails: KEDA rejects "
+                    f"{each.title}, because {old_scaler.kind} "
+                    f"{old_scaler.name} still scales its target when the new object is created",
                 ),
-                f"delete {rival.kind} {rival.name} before the upgrade, or "
+                f"delete {old_scaler.kind} {old_scaler.name} before the upgrade, or "
                 + ("keep the old name" if is_renamed else "transfer its ownership to KEDA"),
                 about=each.title,
                 field_path="metadata.name",
@@ -363,20 +390,31 @@ def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     successors = [
         e for e in created if e.obj.kind == "StatefulSet" and e.obj.spec.volume_claim_templates
     ]
-    for gone in upgrade.deleted.values():
-        if gone.obj.kind == "PersistentVolumeClaim":
-            story = f"{upgrade.command} deletes {gone.name}, and by default its volume's data"
+    for removed in upgrade.deleted.values():
+        if removed.obj.kind == "PersistentVolumeClaim":
+            explanation = (
+                f"{upgrade.command} deletes {removed.name}, and by default its volume's data"
+            )
             fix = "keep the claim and its name, or back up the data first"
-        elif gone.obj.kind == "StatefulSet" and gone.obj.spec.volume_claim_templates and successors:
-            story = (
-                f"{successors[0].name} replaces {gone.name}, and starts with empty volumes, "
+        elif (
+            removed.obj.kind == "StatefulSet"
+            and removed.obj.spec.volume_claim_templates
+            and successors
+        ):
+            explanation = (
+                f"{successors[0].name} replaces {removed.name}, and starts with empty volumes, "
                 "because the names of claims contain that of their StatefulSet"
             )
             fix = "keep the StatefulSet's name, or migrate the data"
         else:
             continue
         yield ManifestFinding(
-            types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name, place=gone.place
+            types.DATA_LOST.id,
+            (explanation,),
+            fix,
+            Severity.WARNING,
+            about=removed.name,
+            place=removed.place,
         )
 
 

@@ -69,16 +69,16 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     )
     config, _ = build_kube_config(without_finished_and_hooks(old))
     both = Manifests((*old.objects, *upgrade.new.objects))
-    given = old.of_kind("Node") or upgrade.new.of_kind("Node")
+    given_nodes = old.of_kind("Node") or upgrade.new.of_kind("Node")
     changes = [each for each in upgrade.changes if each.entry.obj.kind not in WEBHOOK_KINDS]
     live = {kind_and_key_of(obj): obj for obj in config.objects}
     for each in changes:
         if each.old is not None and each.old.name not in live:  # a Job that has finished
             live[each.old.name] = as_initial_object(each.old.obj)
     live |= {kind_and_key_of(obj): obj for obj in generate_pod_classes(both)}
-    known = [obj.metadata.name for obj in both.of_kind(StorageClass.kind)]
+    class_names = [obj.metadata.name for obj in both.of_kind(StorageClass.kind)]
     for obj in generate_storage_classes(both):  # new claims may name other classes of the cluster
-        if not any(is_typo(obj.metadata.name, name) for name in known):
+        if not any(is_typo(obj.metadata.name, name) for name in class_names):
             live.setdefault(kind_and_key_of(obj), mark_if_unattached(both, obj))
     for each in changes:
         if each.old is None:
@@ -86,7 +86,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     # With its default account, a namespace admits only pods whose accounts exist.
     accounts = (e for e in entries if e.is_live and e.obj.kind == "ServiceAccount")
     live |= {e.name: as_initial_object(e.obj) for e in accounts if e.name.endswith("/default")}
-    nodes = get_or_generate_nodes(Manifests(given) if given else both)
+    nodes = get_or_generate_nodes(Manifests(given_nodes) if given_nodes else both)
     config = evolve(
         config, nodes=nodes, objects=tuple(map(_with_cluster_ip, live.values(), count(1)))
     )
@@ -123,7 +123,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         images=(),
         faults=FrozenMap(),
     )
-    return UpgradeCluster(config, tuple(steps), bool(given) and not is_reduced, is_reduced)
+    return UpgradeCluster(config, tuple(steps), bool(given_nodes) and not is_reduced, is_reduced)
 
 
 def _with_cluster_ip(obj: Any, number: int) -> Any:
@@ -158,20 +158,20 @@ def _with_bindable_claims(
     """Let the claims bind if one is changed, because only a bound claim can grow."""
     if not any(each.kind == "PersistentVolumeClaim" and "spec" in each.body for each in patches):
         return objects
-    given = [
+    kept = [
         obj
         for obj in objects
         if obj.kind != StorageClass.kind or obj.provisioner != PLACEHOLDER_PROVISIONER
     ]
-    classes = [obj for obj in (*given, *edits) if obj.kind == StorageClass.kind]
-    names = {name for obj in (*given, *edits) for name in _storage_class_names(obj) if name}
+    classes = [obj for obj in (*kept, *edits) if obj.kind == StorageClass.kind]
+    names = {name for obj in (*kept, *edits) for name in _storage_class_names(obj) if name}
     names -= {each.metadata.name for each in classes}
     added = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in sorted(names)]
     if not any(
         each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
     ):
         added.append(DEFAULT_STORAGE_CLASS)
-    return (*(mark_if_unattached(Manifests(()), each) for each in added), *given)
+    return (*(mark_if_unattached(Manifests(()), each) for each in added), *kept)
 
 
 def _storage_class_names(obj: Any) -> Iterator[str | None]:
@@ -186,7 +186,8 @@ def _objects_assumed_to_exist(
 ) -> Iterator[str]:
     """Yield the missing objects that are assumed to exist.
 
-    One that only the new pods need is missing if a dump lists its kind in that namespace.
+    An object that only the new pods need is not assumed if a dump lists others of its kind in that
+    namespace, unless a new Job or an operator may create it.
     """
     before = set(find_external_dependencies(objects))
     created = set(map(kind_and_key_of, edits))
@@ -196,11 +197,13 @@ def _objects_assumed_to_exist(
         for obj in live
         if not _exists_in_every_namespace(obj)
     }
-    has_makers = any(obj.kind == "Job" for obj in edits)
+    creates_jobs = any(obj.kind == "Job" for obj in edits)
     for name in find_external_dependencies((*objects, *upgrade.new.objects)):
-        where, _, short = name.partition("/")
-        is_absent = where in listed and name not in upgrade.running and name not in before
-        if not is_absent or has_makers or short in upgrade.new.promised:
+        kind_and_namespace, _, short_name = name.partition("/")
+        is_absent = (
+            kind_and_namespace in listed and name not in upgrade.running and name not in before
+        )
+        if not is_absent or creates_jobs or short_name in upgrade.new.promised:
             yield name
     hooks = (name for name in map(kind_and_key_of, upgrade.new.objects) if name not in created)
     yield from (name for name in hooks if name not in upgrade.running and name not in before)

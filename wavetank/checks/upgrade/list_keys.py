@@ -26,12 +26,12 @@ def check_duplicate_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         is_certain = upgrade.is_server_side(entry)
         if not is_certain and upgrade.tool != "helm":
             continue
-        who = "server-side apply" + " (the default of Helm 4)" * (not is_certain)
+        tool = "server-side apply" + " (the default of Helm 4)" * (not is_certain)
         for problem, path in _duplicate_key_errors(entry).items():
             fix = "remove one of the two entries, or give it a key of its own"
             yield ManifestFinding(
                 types.UPGRADE_REJECTED.id,
-                (f"{who} fails: {entry.name} is rejected: {problem}",),
+                (f"{tool} fails: {entry.name} is rejected: {problem}",),
                 fix,
                 Severity.WRONG if is_certain else Severity.WARNING,
                 about=entry.name,
@@ -46,24 +46,28 @@ def _duplicate_key_errors(entry: ManifestEntry) -> dict[str, str]:
     struct = None if "." in entry.obj.kind else struct_name_of_kind(kind_by_name(entry.obj.kind))
     if not struct:
         return {}
-    data, shape = patchable_manifest_of(entry), merge_type_of(struct)
+    data, merge_type = patchable_manifest_of(entry), merge_type_of(struct)
     return dict(
-        zip(list_key_errors(data, shape), _duplicate_entry_paths(data, shape, ""), strict=False)
+        zip(
+            list_key_errors(data, merge_type),
+            _duplicate_entry_paths(data, merge_type, ""),
+            strict=False,
+        )
     )
 
 
-def _duplicate_entry_paths(value: Any, shape: MergeType, path: str) -> Iterator[str]:
+def _duplicate_entry_paths(value: Any, merge_type: MergeType, path: str) -> Iterator[str]:
     """Yield the field paths for the messages of ``list_key_errors``, in the same order."""
-    if isinstance(value, dict) and not shape.is_atomic:
+    if isinstance(value, dict) and not merge_type.is_atomic:
         for name, item in value.items():
             yield from _duplicate_entry_paths(
-                item, shape.inside(name), f"{path}.{name}".lstrip(".")
+                item, merge_type.inside(name), f"{path}.{name}".lstrip(".")
             )
-    elif isinstance(value, list) and shape.list_keys is not None:
-        keys = [list_item_path_element(item, shape) for item in value]
+    elif isinstance(value, list) and merge_type.list_keys is not None:
+        keys = [list_item_path_element(item, merge_type) for item in value]
         yield from (f"{path}[{n}]" for n, key in enumerate(keys) if key in (None, *keys[:n]))
-        for number, key in enumerate(keys):
+        for index, key in enumerate(keys):
             if key and keys.count(key) == 1:
                 yield from _duplicate_entry_paths(
-                    value[number], shape.inside(), f"{path}[{number}]"
+                    value[index], merge_type.inside(), f"{path}[{index}]"
                 )

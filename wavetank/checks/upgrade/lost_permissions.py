@@ -26,7 +26,7 @@ _REMOVED_API_RESOURCES = ("podsecuritypolicies",)
 
 
 def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
-    """Yield a finding for each old binding of a workload of whose permissions none remains."""
+    """Yield a finding for each old binding whose permissions a workload loses entirely."""
     bindings = [e for e in upgrade.running.values() if e.obj.kind.endswith("RoleBinding")]
     if not bindings:
         return
@@ -45,19 +45,20 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if old is None or workload.spec.rest.get("automountServiceAccountToken") is False:
             continue
         for entry in bindings:
-            binding, own = entry.obj, entry.obj.metadata.namespace
+            binding, binding_namespace = entry.obj, entry.obj.metadata.namespace
             if not any(
-                b is binding for b, _ in before.bindings_of(service_account_user_of(old), own)
+                b is binding
+                for b, _ in before.bindings_of(service_account_user_of(old), binding_namespace)
             ):
                 continue
-            space = own or workload.namespace
-            if any(after.role_of(b) is None for b, _ in after.bindings_of(user, space)):
+            namespace = binding_namespace or workload.namespace
+            if any(after.role_of(b) is None for b, _ in after.bindings_of(user, namespace)):
                 continue  # a role that is not in the input may allow anything
-            accesses = list(_accesses_granted_by(before, binding, space))
+            accesses = list(_accesses_granted_by(before, binding, namespace))
             if not accesses or any(is_allowed(after, user, each) for each in accesses):
                 continue
             is_wildcard = any("*" in (each.group, each.resource) for each in accesses)
-            if is_wildcard and _has_non_group_binding(after, user, space):
+            if is_wildcard and _has_non_group_binding(after, user, namespace):
                 continue
             resources = list(dict.fromkeys(each.resource for each in accesses))
             listed = ", ".join(resources[:3]) + " and more" * (len(resources) > 3)

@@ -43,22 +43,22 @@ def compute_upgrade_patch(
     old: ManifestEntry, new: ManifestEntry, live: Any, *, is_server_side: bool
 ) -> ObjectPatch | None:
     """Return the patch for ``live``, the simulated old object, or None if there is no change."""
-    previous, wanted = last_applied_manifest(old), patchable_manifest_of(new)
-    if previous == wanted and not old.is_live:
+    previous, desired = last_applied_manifest(old), patchable_manifest_of(new)
+    if previous == desired and not old.is_live:
         return None
     current = encode_object(live)
     if live.kind == "Secret":
-        previous, wanted = (
+        previous, desired = (
             _mask_secret_values(old.obj, old.obj),
             _mask_secret_values(new.obj, old.obj),
         )
-    if live.kind == "Service" and not wanted.get("spec", {}).get("clusterIP"):
+    if live.kind == "Service" and not desired.get("spec", {}).get("clusterIP"):
         # The real API server keeps allocated addresses that a manifest omits or leaves empty.
-        previous, wanted = (
-            _without_keys_recursive(each, "clusterIP", "clusterIPs") for each in (previous, wanted)
+        previous, desired = (
+            _without_keys_recursive(each, "clusterIP", "clusterIPs") for each in (previous, desired)
         )
     struct = struct_name_of_kind(kind_by_name(live.kind)) if "." not in live.kind else None
-    body = three_way_patch(previous, wanted, current, struct or "any")
+    body = three_way_patch(previous, desired, current, struct or "any")
     body = _without_keys_recursive(body, RETAIN_KEYS) if is_server_side else body
     if metadata := {name: value for name, value in body.pop("metadata", {}).items() if value}:
         body["metadata"] = metadata
@@ -99,8 +99,10 @@ def _patchable_fields(data: ManifestData) -> ManifestData:
     }
     kept = {k: v for k, v in data.items() if k not in ("apiVersion", "kind", "status")}
     kept["metadata"] = {"labels": metadata.get("labels") or {}, "annotations": annotations}
-    found: ManifestData = _normalize_manifest_value(_without_keys_recursive(kept, SCHEDULING_GATES))
-    return found
+    patchable: ManifestData = _normalize_manifest_value(
+        _without_keys_recursive(kept, SCHEDULING_GATES)
+    )
+    return patchable
 
 
 def _normalize_manifest_value(value: Any) -> Any:

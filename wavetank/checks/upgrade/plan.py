@@ -39,7 +39,7 @@ APPLY_TOOLS = {
 }
 """The ways to apply manifests, each with its name in messages."""
 
-RELEASE_NAME, KEEP = "meta.helm.sh/release-name", "helm.sh/resource-policy"
+RELEASE_NAME, HELM_RESOURCE_POLICY = "meta.helm.sh/release-name", "helm.sh/resource-policy"
 HOOK_DELETE_POLICY_ANNOTATION = "helm.sh/hook-delete-policy"
 SYNC_OPTIONS_ANNOTATION = "argocd.argoproj.io/sync-options"
 
@@ -185,10 +185,10 @@ def plan_release_upgrade(
         raise BadInput(
             f"unknown tool {tool!r}{did_you_mean(tool, known)}; choose from: {', '.join(known)}"
         )
-    everything = manifest_entries(old)
+    all_old = manifest_entries(old)
     before, after = (
         {name: each for name, each in entries.items() if members is None or name in members}
-        for entries in (everything, manifest_entries(new))
+        for entries in (all_old, manifest_entries(new))
     )
     options = _sync_options_of(release, (*new.resources, *old.resources))
     if tool == "auto":
@@ -215,14 +215,14 @@ def plan_release_upgrade(
     }
     kept |= {name for each in new.stand_ins for name in each.replaces}
     is_pruned = tool != "kubectl" and "Prune=false" not in options
-    gone = _find_objects_to_prune(running, after, kept, has_hooks) if is_pruned else []
+    pruned = _find_objects_to_prune(running, after, kept, has_hooks) if is_pruned else []
     changes = (
         *_hook_changes(hooks, "pre-upgrade", running, tool),
         *(ObjectChange(running.get(each.name), each) for each in regular),
-        *(ObjectChange(each, None) for each in sorted(gone, key=_apply_order_key)),
+        *(ObjectChange(each, None) for each in sorted(pruned, key=_apply_order_key)),
         *_hook_changes(hooks, "post-upgrade", running, tool),
     )
-    others = {name: each for name, each in everything.items() if name not in before}
+    others = {name: each for name, each in all_old.items() if name not in before}
     return Upgrade(old, new, tool, running | others, changes, release, members, options)
 
 
@@ -259,7 +259,11 @@ def _apply_order_key(entry: ManifestEntry) -> tuple[int, str]:
 
 
 def _infer_apply_tool(before: dict[str, ManifestEntry], after: dict[str, ManifestEntry]) -> str:
-    """A dump's metadata names its tool. Two sets of manifests are two versions of one release."""
+    """Return the key in ``APPLY_TOOLS`` of the tool that probably applies the manifests.
+
+    A dump's metadata names its tool. Two sets of manifests are taken as two versions of one
+    release.
+    """
     if any(each.is_live for each in before.values()):
         is_release = any(e.annotation(RELEASE_NAME) for name, e in before.items() if name in after)
         labels = (each.obj.metadata.labels for name, each in before.items() if name in after)
@@ -268,7 +272,7 @@ def _infer_apply_tool(before: dict[str, ManifestEntry], after: dict[str, Manifes
     is_chart = any(
         each.place.template
         or each.annotation(HELM_HOOK)
-        or each.annotation(KEEP)
+        or each.annotation(HELM_RESOURCE_POLICY)
         or "helm.sh/chart" in each.obj.metadata.labels
         or each.obj.metadata.labels.get("app.kubernetes.io/managed-by") == "Helm"
         for each in (*before.values(), *after.values())
@@ -292,9 +296,9 @@ def find_helm_release(
     running: dict[str, ManifestEntry], after: dict[str, ManifestEntry]
 ) -> tuple[str, str] | None:
     """Return the name and namespace of the Helm release that has most of the new objects."""
-    found = [_helm_release_annotations(each) for name, each in running.items() if name in after]
-    found = [each for each in found if each[0]]
-    return max(found, key=found.count, default=None)
+    releases = [_helm_release_annotations(each) for name, each in running.items() if name in after]
+    releases = [each for each in releases if each[0]]
+    return max(releases, key=releases.count, default=None)
 
 
 def _helm_release_annotations(entry: ManifestEntry) -> tuple[str, str]:
@@ -314,7 +318,7 @@ def _find_objects_to_prune(
 ) -> list[ManifestEntry]:
     """Return the old objects that the tool manages and the new manifests lack."""
     release = find_helm_release(running, after)
-    spaces = {each.obj.metadata.namespace for each in after.values()} - {""}
+    namespaces = {each.obj.metadata.namespace for each in after.values()} - {""}
     is_dump = any(each.is_live for each in running.values())
 
     def is_managed(entry: ManifestEntry) -> bool:
@@ -323,7 +327,7 @@ def _find_objects_to_prune(
         if is_helm:
             return is_in_release(entry, release)
         is_applied = entry.annotation("kubectl.kubernetes.io/last-applied-configuration")
-        return bool(is_applied) and entry.obj.metadata.namespace in spaces
+        return bool(is_applied) and entry.obj.metadata.namespace in namespaces
 
     return [
         each
@@ -332,7 +336,7 @@ def _find_objects_to_prune(
         and is_initial_object(each.obj)
         and controller_of(each.obj) is None
         and is_managed(each)
-        and not (is_helm and each.annotation(KEEP) == "keep")
+        and not (is_helm and each.annotation(HELM_RESOURCE_POLICY) == "keep")
         and "Prune=false" not in each.annotation(SYNC_OPTIONS_ANNOTATION)
         and each.annotation("kustomize.toolkit.fluxcd.io/prune") != "disabled"
     ]
@@ -347,8 +351,8 @@ def _hook_changes(
         """Argo CD applies a whole wave by kind. Helm waits for each hook, in order of name."""
         text = entry.annotation("argocd.argoproj.io/sync-wave") if is_argo else ""
         text = text or entry.annotation("helm.sh/hook-weight")
-        number = int(text) if text.removeprefix("-").isdecimal() else 0
-        return number, "" if is_argo else entry.obj.metadata.name
+        hook_weight = int(text) if text.removeprefix("-").isdecimal() else 0
+        return hook_weight, "" if is_argo else entry.obj.metadata.name
 
     events = _ARGO_HOOK_EVENTS[event] if is_argo else {event}
     for each in sorted(hooks, key=weight):
@@ -360,19 +364,19 @@ def with_cluster_context(upgrade: Upgrade) -> Manifests:
     """Return the new manifests, with the remaining old objects that their pods depend on."""
     new, deleted = upgrade.new, upgrade.deleted
     present = manifest_entries(new)
-    spaces = {"", *(obj.metadata.namespace for obj in new.objects)}
+    namespaces = {"", *(obj.metadata.namespace for obj in new.objects)}
     pods = filter(None, map(representative_pod, new.objects))
     storage = {f"PersistentVolumeClaim {key}" for pod in pods for key in pod_claim_keys(pod)}
     claims = [upgrade.running[name].obj for name in storage if name in upgrade.running]
     storage |= {f"PersistentVolume {each.spec.rest.get('volumeName')}" for each in claims}
-    around = [
+    context = [
         each
         for name, each in upgrade.running.items()
         if (each.obj.kind in CLUSTER_CONTEXT_KINDS or name in storage)
-        and each.obj.metadata.namespace in spaces
+        and each.obj.metadata.namespace in namespaces
         and name not in present
         and name not in deleted
     ]
-    objects = (*new.objects, *(each.obj for each in around))
-    places = (*new.places, *(each.place for each in around))
+    objects = (*new.objects, *(each.obj for each in context))
+    places = (*new.places, *(each.place for each in context))
     return in_canonical_order(evolve(new, objects=objects, places=places))

@@ -1,4 +1,7 @@
-"""Splits an upgrade into one for each release that changes. The others already run, upgraded."""
+"""Splits an upgrade into one for each release that changes.
+
+In each of these, the other releases already run in their new version.
+"""
 
 from __future__ import annotations
 
@@ -36,49 +39,53 @@ def plan_upgrades_by_release(
 
     A single release is simulated whole, unless ``is_narrow``.
     """
-    before, after, was, now = (
+    before, after, old_releases, new_releases = (
         manifest_entries(old),
         manifest_entries(new),
         ReleaseIndex(old),
         ReleaseIndex(new),
     )
-    releases = {name: now.of(name) for name in after}
+    releases = {name: new_releases.of(name) for name in after}
     is_single = len(set(releases.values()) - {""}) <= 1
     if is_single and not is_narrow:
         yield plan_release_upgrade(old, new, tool, release=max(releases.values(), default=""))
         return
-    shared = Counter((was.of(name), releases[name]) for name in after if name in before)
+    shared = Counter((old_releases.of(name), releases[name]) for name in after if name in before)
+    # Map each old release to the new one that has most of its objects.
     successors = dict(pair for pair, _ in reversed(shared.most_common()))
     for name, entry in before.items():
-        if not entry.is_live or was.of(name) in successors:
-            releases.setdefault(name, successors.get(was.of(name), was.of(name)))
+        if not entry.is_live or old_releases.of(name) in successors:
+            releases.setdefault(name, successors.get(old_releases.of(name), old_releases.of(name)))
     members: dict[str, set[str]] = {}
     for name, release in releases.items():
         members.setdefault(release, set()).add(name)
-    indexes = ObjectDependencyGraph(old), ObjectDependencyGraph(new)
-    for release, own in sorted(members.items()):
+    graphs = ObjectDependencyGraph(old), ObjectDependencyGraph(new)
+    for release, own_objects in sorted(members.items()):
         changed = {
-            name for name in own if not is_object_unchanged(before.get(name), after.get(name))
+            name
+            for name in own_objects
+            if not is_object_unchanged(before.get(name), after.get(name))
         }
         if not changed:
             continue
-        gone = [before[name].obj for name in changed - after.keys()]
-        near = changed | {
-            n for n, e in after.items() if any(depends_on_object(e.obj, g) for g in gone)
+        removed = [before[name].obj for name in changed - after.keys()]
+        affected = changed | {
+            n for n, e in after.items() if any(depends_on_object(e.obj, g) for g in removed)
         }
-        near |= {name for name in own if name in after and after[name].hook_events}
-        for index in (*indexes, *indexes):
-            near = index.around(near)
-        others = {name: each for name, each in after.items() if name not in own}
-        running = {n: e for n, e in before.items() if n in own or e.is_live} | others
+        affected |= {name for name in own_objects if name in after and after[name].hook_events}
+        # Two passes, because what one version adds can have dependencies in the other.
+        for graph in (*graphs, *graphs):
+            affected = graph.around(affected)
+        others = {name: each for name, each in after.items() if name not in own_objects}
+        running = {n: e for n, e in before.items() if n in own_objects or e.is_live} | others
         start = evolve(
             old,
             objects=tuple(each.obj for each in running.values()),
             places=tuple(each.place for each in running.values()),
             stand_ins=(*old.stand_ins, *(e for e in new.stand_ins if e.title in others)),
         )
-        upgrade = plan_release_upgrade(start, new, tool, release=release, members=own)
-        yield evolve(upgrade, simulated=frozenset(near))
+        upgrade = plan_release_upgrade(start, new, tool, release=release, members=own_objects)
+        yield evolve(upgrade, simulated=frozenset(affected))
 
 
 def with_simulated_objects_only(upgrade: Upgrade) -> Upgrade:

@@ -56,7 +56,10 @@ MAX_FIX_TRIALS = 4
 """The most fixes with which an upgrade is simulated again."""
 
 DELETION_PROPAGATION_ROUNDS = 4
-"""The turns in which a deletion reaches a workload's pods. No container starts that fast."""
+"""The rounds without kubelets in which a deletion reaches a workload's pods.
+
+No container starts that fast.
+"""
 
 UpgradeStep = tuple[ObjectChange, Action]
 
@@ -65,14 +68,14 @@ def check_upgrade(
     upgrade: Upgrade, reported: Sequence[ManifestFinding] = ()
 ) -> Iterator[ManifestFinding]:
     """Yield the findings of the upgrade. ``reported`` are those about the new manifests alone."""
-    small, trials = with_simulated_objects_only(upgrade), iter(range(MAX_FIX_TRIALS))
-    found = [*check_upgrade_statically(upgrade), *_simulate_upgrade(small, reported)]
+    simulated, trials_left = with_simulated_objects_only(upgrade), iter(range(MAX_FIX_TRIALS))
+    found = [*check_upgrade_statically(upgrade), *_simulate_upgrade(simulated, reported)]
 
     def attempt(finding: ManifestFinding, fix: Fix) -> FixTrial:
-        is_simulated = any(finding.about == each.entry.name for each in small.changes)
-        if not is_simulated or next(trials, None) is None:
+        is_simulated = any(finding.about == each.entry.name for each in simulated.changes)
+        if not is_simulated or next(trials_left, None) is None:
             return FixTrial(FixEffect.UNKNOWN)
-        return _try_fix(small, finding, fix)
+        return _try_fix(simulated, finding, fix)
 
     distinct = {(each.evidence, each.weight): each for each in found}
     for each in reported:  # by the upgrade of another release
@@ -88,14 +91,14 @@ def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> FixTrial:
         new = edit_manifests(upgrade.new, [each for each in fix.edits if not each.is_live])
     except BadInput:
         return FixTrial(FixEffect.NONE)
-    again = plan_release_upgrade(
+    fixed_upgrade = plan_release_upgrade(
         old, new, upgrade.tool, release=upgrade.release, members=upgrade.members
     )
-    found = [*check_upgrade_statically(again), *_simulate_upgrade(again, ())]
+    found = [*check_upgrade_statically(fixed_upgrade), *_simulate_upgrade(fixed_upgrade, ())]
     if any(each.identity == finding.identity for each in found):
         return FixTrial(FixEffect.NONE)
-    is_open = any(e.undecided or e.identity[:2] == finding.identity[:2] for e in found)
-    return FixTrial(FixEffect.UNKNOWN if is_open else FixEffect.WORKS)
+    is_undecided = any(e.undecided or e.identity[:2] == finding.identity[:2] for e in found)
+    return FixTrial(FixEffect.UNKNOWN if is_undecided else FixEffect.WORKS)
 
 
 def _simulate_upgrade(
@@ -107,9 +110,9 @@ def _simulate_upgrade(
     try:
         model_named(OPERATIONS_MODEL).start(cluster.config)
     except ValueError as error:
-        story = (f"the model's API server rejects an old object: {error}",)
+        explanation = (f"the model's API server rejects an old object: {error}",)
         fix = "correct that object, or remove it from the old input"
-        yield ManifestFinding(types.UPGRADE_NOT_SIMULATED.id, story, fix, Severity.UNDECIDED)
+        yield ManifestFinding(types.UPGRADE_NOT_SIMULATED.id, explanation, fix, Severity.UNDECIDED)
         return
     yield from _UpgradeSimulation(upgrade, cluster).findings(reported)
 
@@ -144,7 +147,10 @@ _DEADLOCK_FINDING_IDS = ("helm-hook-deadlock", "install-waits-for-hook")
 
 
 class _UpgradeSimulation:
-    """The runs of one upgrade. Each checks one invariant, from the same converged state."""
+    """The runs of one upgrade. Each checks one invariant, from the same converged state.
+
+    ``stuck`` holds the workloads that do not converge even before the upgrade.
+    """
 
     def __init__(self, upgrade: Upgrade, cluster: UpgradeCluster) -> None:
         self.upgrade, self.cluster = upgrade, cluster
@@ -176,11 +182,13 @@ class _UpgradeSimulation:
             if not after.follow([action]):
                 run = after
                 continue
-            alone = Run.resume(start)
-            is_enough = (
-                alone.follow([action]) and alone.findings[0].evidence == after.findings[0].evidence
+            # Prefer the shorter run with this step only, if it shows the same violation.
+            isolated = Run.resume(start)
+            fails_in_isolation = (
+                isolated.follow([action])
+                and isolated.findings[0].evidence == after.findings[0].evidence
             )
-            yield change, alone if is_enough else after
+            yield change, isolated if fails_in_isolation else after
 
     def findings(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
         """Yield the findings. A failed hook or a rejection ends the upgrade, as it does in Helm."""
@@ -229,12 +237,12 @@ class _UpgradeSimulation:
     def _check_services(self) -> Iterator[ManifestFinding]:
         steps = self.cluster.steps
         edits = [step for step in steps if step[0].entry.obj.kind == "Service" and step[0].new]
-        lost = set()
+        reported_services = set()
         for change, run in self._violations(
             "upgrade_keeps_service_port_backed_by_ready_pod", edits
         ):
             is_port = FailureReason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
-            lost.add(change.entry.name)
+            reported_services.add(change.entry.name)
             yield _finding_with_trace(
                 run,
                 types.UPGRADE_OUTAGE.id,
@@ -248,20 +256,24 @@ class _UpgradeSimulation:
         applied = [a for c, a in steps if c.new is not None or c.entry.obj.kind == "Service"]
         for change, action in steps:
             if change.new is None and representative_pod(change.entry.obj) is not None:
-                yield from self._check_deleted_workload(change, (*applied, action), lost)
+                yield from self._check_deleted_workload(
+                    change, (*applied, action), reported_services
+                )
 
     def _check_deleted_workload(
-        self, change: ObjectChange, actions: Sequence[Action], lost: set[str]
+        self, change: ObjectChange, actions: Sequence[Action], reported_services: set[str]
     ) -> Iterator[ManifestFinding]:
         run = self._start("service_keeps_ready_pod_during_operations")
         kubelets = set(map(kubelet_process_name, run.state.nodes))
-        turn = [CatchUp(name) for name in run.state.names if name not in kubelets]
-        if not run.follow((*actions, *turn * DELETION_PROPAGATION_ROUNDS)):
+        round_actions = [CatchUp(name) for name in run.state.names if name not in kubelets]
+        if not run.follow((*actions, *round_actions * DELETION_PROPAGATION_ROUNDS)):
             return
         first, last = map(facts_of, run.findings[0].evidence[:2])
         service = first.about
-        if service not in lost and last.objects[0].startswith(f"Pod {key_of(change.entry.obj)}"):
-            lost.add(service)
+        if service not in reported_services and last.objects[0].startswith(
+            f"Pod {key_of(change.entry.obj)}"
+        ):
+            reported_services.add(service)
             yield _finding_with_trace(
                 run,
                 types.UPGRADE_OUTAGE.id,
@@ -292,9 +304,10 @@ class _UpgradeSimulation:
         if not run.settle():
             return
         for name, lines in _stall_evidence_by_workload(run.findings[0].evidence).items():
-            why = reasons_in(lines)
+            reasons = reasons_in(lines)
             about_nodes = (
-                FailureReason.UNSCHEDULABLE in why and FailureReason.CLAIM_MISSING not in why
+                FailureReason.UNSCHEDULABLE in reasons
+                and FailureReason.CLAIM_MISSING not in reasons
             )
             is_unsure = about_nodes and not self.cluster.has_nodes
             if (
@@ -303,29 +316,29 @@ class _UpgradeSimulation:
                 and not _is_stall_already_explained(name, reported)
             ):
                 fix = next(
-                    (fix for reason, fix in _STALL_FIXES if reason in why), _REPLAY_TRACE_ADVICE
+                    (fix for reason, fix in _STALL_FIXES if reason in reasons), _REPLAY_TRACE_ADVICE
                 )
                 found = _finding_with_trace(run, types.UPGRADE_STALLS.id, name, "", fix)
                 yield evolve(
                     found,
                     story=(f"{lines[0]} in the upgrade", *lines[1:]),
                     about_nodes=about_nodes,
-                    reasons=why,
-                    fixes=(*self._other_strategy(name, why, fix), Fix(fix)),
+                    reasons=reasons,
+                    fixes=(*self._strategy_fixes(name, reasons, fix), Fix(fix)),
                 )
 
-    def _other_strategy(
-        self, name: str, why: frozenset[FailureReason], other: str
+    def _strategy_fixes(
+        self, name: str, reasons: frozenset[FailureReason], alternative: str
     ) -> Iterator[Fix]:
         for workload in (
             w for w in top_level_workloads(self.upgrade.new) if w.kind_and_key == name
         ):
             edit = max_unavailable_edit(workload)
-            if edit and FailureReason.NOT_ATTACHED in why:
+            if edit and FailureReason.NOT_ATTACHED in reasons:
                 text = "use strategy Recreate, so that the old pod releases the volume first"
                 yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}),))
-            elif edit and why & {FailureReason.QUOTA, FailureReason.UNSCHEDULABLE}:
-                yield Fix(f"{max_unavailable_advice(workload.replicas)}, or {other}", (edit,))
+            elif edit and reasons & {FailureReason.QUOTA, FailureReason.UNSCHEDULABLE}:
+                yield Fix(f"{max_unavailable_advice(workload.replicas)}, or {alternative}", (edit,))
 
 
 _STALL_FIXES = (
@@ -377,17 +390,18 @@ def _build_upgrade_trace(run: Run[Any]) -> Any:
 def _summarize_upgrade_run(run: Run[Any]) -> tuple[str, ...]:
     lines = list(summarize_run(run))
     if len(lines) > MAX_SUMMARY_LINES:
+        # Keep the first line and the last ones, MAX_SUMMARY_LINES in all with the ellipsis.
         lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
     return ("the old version is running", *lines)
 
 
 def _finding_with_trace(
-    run: Run[Any], name: str, about: str, effect: str, fix: str, path: str = ""
+    run: Run[Any], type_id: str, about: str, effect: str, fix: str, path: str = ""
 ) -> ManifestFinding:
-    story = (run.findings[0].evidence[0], effect)
+    explanation = (run.findings[0].evidence[0], effect)
     return ManifestFinding(
-        name,
-        story,
+        type_id,
+        explanation,
         fix,
         about=about,
         shown=_build_upgrade_trace(run),

@@ -1,4 +1,8 @@
-"""Evaluates node drains, removals and rolling upgrades, and searches for an order that works."""
+"""Evaluates node drains, removals and rolling upgrades, and searches for a working order.
+
+A wave is a group of nodes that are upgraded together. ``inquiry`` is the ``WhatIfEvaluation``,
+which holds the initial cluster and collects the answer.
+"""
 
 from __future__ import annotations
 
@@ -46,12 +50,12 @@ def evaluate_drain(
     inquiry: WhatIfEvaluation, names: Sequence[str], *, removes: bool = False
 ) -> None:
     """Drain these nodes, which all stay cordoned. With ``removes``, also delete them."""
-    base, answer, do = (
+    base, answer, operation = (
         inquiry.base,
         inquiry.answer,
         node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
     )
-    event = partial(do, names)
+    event = partial(operation, names)
     after = inquiry.run(event, inquiry.play(event))
     answer.figures = _format_drain_stats(after.steps, after)
     inquiry.judge(base, after, event)
@@ -67,14 +71,14 @@ def _find_working_order(
     inquiry: WhatIfEvaluation, names: Sequence[str], after: PlannedCluster, *, removes: bool
 ) -> None:
     """Search for an order of nodes or of evictions in which every pod is scheduled."""
-    base, answer, do = (
+    base, answer, operation = (
         inquiry.base,
         inquiry.answer,
         node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
     )
     is_possible = check_placement_exists(inquiry, after)
     for order in _candidate_orders(names, len(after.steps)) if is_possible else ():
-        if inquiry.works(partial(do, order)):
+        if inquiry.works(partial(operation, order)):
             answer.remedies.append(f"node order {', '.join(order)}")
             break
     keys = [key_of(pod) for name in names for pod in base.movable(name)]
@@ -101,11 +105,14 @@ def _find_working_order(
 
 
 def _candidate_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
-    """Return all permutations if the step limit allows, else a sample with a fixed seed."""
-    most, draw = MAX_ORDER_SEARCH_STEPS // max(steps, 10 * len(names)), Random(0)
-    if len(names) < 10 and factorial(len(names)) <= most:
+    """Return all permutations if the step limit allows, else a sample with a fixed seed.
+
+    ``steps`` is the estimated cost of trying one order.
+    """
+    max_orders, rng = MAX_ORDER_SEARCH_STEPS // max(steps, 10 * len(names)), Random(0)
+    if len(names) < 10 and factorial(len(names)) <= max_orders:
         return list(permutations(names))[::-1]
-    return (draw.sample(names, len(names)) for _ in range(most))
+    return (rng.sample(names, len(names)) for _ in range(max_orders))
 
 
 def _format_drain_stats(steps: Sequence[ScheduleStep], after: PlannedCluster) -> str:
@@ -135,34 +142,35 @@ class _UpgradeProgress:
 
 
 def _split_into_waves(names: Sequence[str], size: int) -> list[list[str]]:
-    return [list(names[at : at + size]) for at in range(0, len(names), size)]
+    return [list(names[start : start + size]) for start in range(0, len(names), size)]
 
 
 def _apply_waves(
     base: PlannedCluster,
     waves: Sequence[list[str]],
     surge: int,
-    tell: Callable[[_UpgradeProgress], None] = lambda so_far: None,
+    report: Callable[[_UpgradeProgress], None] = lambda so_far: None,
 ) -> _UpgradeProgress:
     """Apply the waves in order. A wave that fails is undone and retried after the others."""
-    so_far, done = _UpgradeProgress(base, blocked=list(waves)), -1
-    while so_far.blocked and len(so_far.waves) > done:
-        queue, done, so_far.blocked = so_far.blocked, len(so_far.waves), []
+    progress, done_before = _UpgradeProgress(base, blocked=list(waves)), -1
+    # Retry the blocked waves for as long as each pass completes another one.
+    while progress.blocked and len(progress.waves) > done_before:
+        queue, done_before, progress.blocked = progress.blocked, len(progress.waves), []
         for wave in queue:
-            tell(so_far)
+            report(progress)
             after = apply_to_fork(
-                so_far.cluster, partial(node_operations.upgrade_wave, wave, surge)
+                progress.cluster, partial(node_operations.upgrade_wave, wave, surge)
             )
             if has_succeeded(base, after):
-                so_far.cluster = after
-                so_far.waves.append(wave)
-                so_far.steps += after.steps
-                so_far.outages += after.outages
+                progress.cluster = after
+                progress.waves.append(wave)
+                progress.steps += after.steps
+                progress.outages += after.outages
             else:
-                so_far.stop = so_far.stop if so_far.blocked else after
-                so_far.blocked.append(wave)
-                so_far.put_off += wave
-    return so_far
+                progress.stop = progress.stop if progress.blocked else after
+                progress.blocked.append(wave)
+                progress.put_off += wave
+    return progress
 
 
 def _try_upgrade(
@@ -182,29 +190,29 @@ def _count_pods_on_nodes(cluster: PlannedCluster, names: Iterable[str]) -> int:
 
 
 def _progress_reporter(
-    inquiry: WhatIfEvaluation, names: Sequence[str], how: str
+    inquiry: WhatIfEvaluation, names: Sequence[str], phase: str
 ) -> Callable[[_UpgradeProgress], None]:
     """Return a callback that updates the result between waves.
 
     It may raise ``TooSlow``.
     """
-    base, answer, pace = inquiry.base, inquiry.answer, TimeEstimate(inquiry.left)
+    base, answer, estimate = inquiry.base, inquiry.answer, TimeEstimate(inquiry.left)
     work, why = {name: 1 + len(base.node(name).pods) for name in names}, ""
 
-    def tell(so_far: _UpgradeProgress) -> None:
+    def report(progress: _UpgradeProgress) -> None:
         nonlocal why
-        answer.waves = so_far.waves if how == "simulated" else []
-        answer.figures = f"{_format_progress(so_far, names)} {how}"
-        if so_far.stop is not None:
-            why = why or next(find_problems(base, so_far.stop)).title
-            answer.figures += f", postponed: {abbreviate_names(so_far.put_off)} ({why})"
+        answer.waves = progress.waves if phase == "simulated" else []
+        answer.figures = f"{_format_progress(progress, names)} {phase}"
+        if progress.stop is not None:
+            why = why or next(find_problems(base, progress.stop)).title
+            answer.figures += f", postponed: {abbreviate_names(progress.put_off)} ({why})"
         inquiry.tell(answer.figures)
-        if tried := {*chain.from_iterable(so_far.waves), *so_far.put_off}:
-            done = sum(map(work.__getitem__, tried)) / sum(work.values())
-            answer.seconds_lacking = max(0, ceil(pace.lacks(done)))
-            pace.check(done)
+        if tried := {*chain.from_iterable(progress.waves), *progress.put_off}:
+            fraction_done = sum(map(work.__getitem__, tried)) / sum(work.values())
+            answer.seconds_lacking = max(0, ceil(estimate.lacks(fraction_done)))
+            estimate.check(fraction_done)
 
-    return tell
+    return report
 
 
 def _preview_waves(inquiry: WhatIfEvaluation, waves: Sequence[list[str]], surge: int) -> None:
@@ -222,23 +230,27 @@ def _preview_waves(inquiry: WhatIfEvaluation, waves: Sequence[list[str]], surge:
     def cpu(wave: list[str]) -> int:
         return sum(base.node(name).requested.get("cpu", 0) for name in wave)
 
-    ranked = zip(*(sorted(waves, key=by, reverse=True) for by in (rarity, cpu)), strict=True)
-    after, number, moved = base, 0, 0
+    ranked = zip(
+        *(sorted(waves, key=measure, reverse=True) for measure in (rarity, cpu)), strict=True
+    )
+    after, sampled, moved = base, 0, 0
     for wave in dict.fromkeys(map(tuple, chain.from_iterable(ranked))):
         after = apply_to_fork(base, partial(node_operations.upgrade_wave, wave, surge))
-        number, moved = number + 1, moved + _count_pods_on_nodes(base, wave)
+        sampled, moved = sampled + 1, moved + _count_pods_on_nodes(base, wave)
         if moved >= PREVIEW_PODS or not has_succeeded(base, after):
             break
     inquiry.expect(
-        f"based on the PodDisruptionBudgets and a sample of {number} of {len(waves):,} waves", after
+        f"based on the PodDisruptionBudgets and a sample of {sampled} of {len(waves):,} waves",
+        after,
     )
 
 
 def _plan_upgrade(
     inquiry: WhatIfEvaluation, names: Sequence[str], size: int, surge: int
 ) -> tuple[_UpgradeProgress, int]:
-    """Plan in name order, or in the first other order that succeeds. Also return the orders
-    tried.
+    """Plan in name order, or else in the first other order that succeeds.
+
+    Also return the number of orders that were tried.
     """
     base, orders = inquiry.base, 0
     first = _apply_waves(
@@ -265,8 +277,8 @@ def _simulate_upgrade(
     return first
 
 
-def _format_progress(so_far: _UpgradeProgress, names: Sequence[str]) -> str:
-    done, waves = sum(map(len, so_far.waves)), format_count(len(so_far.waves), "wave")
+def _format_progress(progress: _UpgradeProgress, names: Sequence[str]) -> str:
+    done, waves = sum(map(len, progress.waves)), format_count(len(progress.waves), "wave")
     return f"{done:,} of {format_count(len(names), 'node')} in {waves}"
 
 
@@ -282,52 +294,57 @@ def evaluate_upgrade(
     moves = _count_pods_on_nodes(base, names)
     if moves > 2 * PREVIEW_PODS and size < len(names):
         _preview_waves(inquiry, _split_into_waves(names, size), surge)
-    found, orders = _plan_upgrade(inquiry, names, size, surge)
-    answer.plan = "fails" if found.blocked else "works"
-    answer.figures, answer.seconds_lacking = f"{_format_progress(found, names)} planned", 0
+    progress, orders = _plan_upgrade(inquiry, names, size, surge)
+    answer.plan = "fails" if progress.blocked else "works"
+    answer.figures, answer.seconds_lacking = f"{_format_progress(progress, names)} planned", 0
     if inquiry.runs and moves > SLOW_RUN_POD_THRESHOLD:
-        end = found.stop if found.blocked else None
-        inquiry.expect("based on the plan for all waves", end or found.cluster)
+        end = progress.stop if progress.blocked else None
+        inquiry.expect("based on the plan for all waves", end or progress.cluster)
     if (
         inquiry.runs
         and moves > MAX_PODS_FOR_FULL_RUN
-        and _report_blocked_wave(inquiry, found, surge)
+        and _report_blocked_wave(inquiry, progress, surge)
     ):
         return
-    put_off = found.put_off
+    postponed = progress.put_off
     if inquiry.runs:
-        found = _simulate_upgrade(inquiry, names, [*found.waves, *found.blocked], surge)
-        put_off += found.put_off
-    answer.waves = found.waves
+        progress = _simulate_upgrade(inquiry, names, [*progress.waves, *progress.blocked], surge)
+        postponed += progress.put_off
+    answer.waves = progress.waves
     answer.figures = (
-        f"{_format_progress(found, names)}, {_format_drain_stats(found.steps, found.cluster)}"
+        f"{_format_progress(progress, names)}, "
+        f"{_format_drain_stats(progress.steps, progress.cluster)}"
     )
-    if not found.blocked:
-        if put_off and found.waves != _split_into_waves(names, size):
+    if not progress.blocked:
+        if postponed and progress.waves != _split_into_waves(names, size):
             answer.warnings.append(
-                f"node order matters: in name order, the upgrade is blocked at {put_off[0]}"
+                f"node order matters: in name order, the upgrade is blocked at {postponed[0]}"
             )
-        inquiry.conclude(found.steps, found.outages)
-        inquiry.has_run(found.cluster)
+        inquiry.conclude(progress.steps, progress.outages)
+        inquiry.has_run(progress.cluster)
         return
-    last, *_ = [_report_wave_failure(inquiry, found, wave, surge) for wave in found.blocked[:50]]
-    inquiry.conclude([*found.steps, *last.steps], found.outages)
+    last, *_ = [
+        _report_wave_failure(inquiry, progress, wave, surge) for wave in progress.blocked[:50]
+    ]
+    inquiry.conclude([*progress.steps, *last.steps], progress.outages)
     inquiry.has_run(last)
-    left = abbreviate_names(name for wave in found.blocked for name in wave)
-    answer.remarks.append(f"not upgraded: {left}; tried {format_count(orders, 'node order')}")
+    remaining = abbreviate_names(name for wave in progress.blocked for name in wave)
+    answer.remarks.append(f"not upgraded: {remaining}; tried {format_count(orders, 'node order')}")
     if find_newly_pending_pods(base, last):
         check_placement_exists(inquiry, last)
+    # Other pairs of wave size and surge to suggest.
     others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
-    for its_size, its_surge in others if 2 * moves <= MAX_ORDER_SEARCH_STEPS else ():
-        is_new = (its_size, its_surge) != (size, surge)
-        if is_new and not _try_upgrade(inquiry, names, its_size, its_surge).blocked:
-            answer.remedies.append(f"--wave {its_size} --surge {its_surge}")
+    for other_size, other_surge in others if 2 * moves <= MAX_ORDER_SEARCH_STEPS else ():
+        is_new = (other_size, other_surge) != (size, surge)
+        if is_new and not _try_upgrade(inquiry, names, other_size, other_surge).blocked:
+            answer.remedies.append(f"--wave {other_size} --surge {other_surge}")
     inquiry.record(last)
 
 
 def _report_blocked_wave(inquiry: WhatIfEvaluation, plan: _UpgradeProgress, surge: int) -> bool:
-    """Simulate first a wave that the plan never completes. Report it and return True if it
-    fails.
+    """Simulate, as the first wave, one that the plan never completes.
+
+    If it fails, report it and return True.
     """
     if not plan.blocked:
         return False
@@ -339,14 +356,14 @@ def _report_blocked_wave(inquiry: WhatIfEvaluation, plan: _UpgradeProgress, surg
     after = apply_to_fork(inquiry.running(), event)
     if has_succeeded(base, after):
         return False
-    left = [name for wave in plan.blocked for name in wave]
+    remaining = [name for wave in plan.blocked for name in wave]
     answer.figures = f"{format_count(len(plan.blocked), 'wave')} blocked"
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, after.outages)
     inquiry.has_run(after)
     answer.remarks.append(
         "simulated as the first wave; in the plan, these nodes are also blocked later: "
-        f"{abbreviate_names(left)}"
+        f"{abbreviate_names(remaining)}"
     )
     if find_newly_pending_pods(base, after):
         check_placement_exists(inquiry, after)
@@ -362,26 +379,28 @@ def _smallest_blocked_operation(
     wave, problem = plan.blocked[0], next(find_problems(base, plan.stop))
     name = base.facts.pods[problem.pods[0]].spec.node_name
     if name in wave:
-        alone = partial(node_operations.upgrade_wave, [name], int(name in wave[:surge]))
-        found = ((each.about, each.why) for each in find_problems(base, apply_to_fork(base, alone)))
+        single_node = partial(node_operations.upgrade_wave, [name], int(name in wave[:surge]))
+        found = (
+            (each.about, each.why) for each in find_problems(base, apply_to_fork(base, single_node))
+        )
         if (problem.about, problem.why) in found:
-            return alone
+            return single_node
     return partial(node_operations.upgrade_wave, wave, surge)
 
 
 def _report_wave_failure(
-    inquiry: WhatIfEvaluation, found: _UpgradeProgress, wave: Sequence[str], surge: int
+    inquiry: WhatIfEvaluation, progress: _UpgradeProgress, wave: Sequence[str], surge: int
 ) -> PlannedCluster:
     """Report why the wave fails, as the first wave if it has the same problems then."""
     event, base = partial(node_operations.upgrade_wave, wave, surge), inquiry.base
-    late, early = apply_to_fork(found.cluster, event), apply_to_fork(inquiry.running(), event)
+    late, early = apply_to_fork(progress.cluster, event), apply_to_fork(inquiry.running(), event)
     if {p.about for p in find_problems(base, early)} >= {
-        p.about for p in find_problems(found.cluster, late)
+        p.about for p in find_problems(progress.cluster, late)
     }:
         inquiry.judge(base, early, event)
     else:
-        done = abbreviate_names(name for each in found.waves for name in each)
-        inquiry.judge(found.cluster, late, event, f"already upgraded: {done}")
+        done = abbreviate_names(name for each in progress.waves for name in each)
+        inquiry.judge(progress.cluster, late, event, f"already upgraded: {done}")
     return late
 
 
@@ -408,20 +427,22 @@ def _report_unevictable_pods(inquiry: WhatIfEvaluation, names: Sequence[str], su
     Only the first few cases are simulated. Return whether there are any.
     """
     base, guards = inquiry.base, inquiry.base.facts.guards
-    down = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
-    may_heal = {*base.pending, *map(key_of, down)} - base.facts.unwell
-    waiting = {budget for key in may_heal for budget in guards.get(key, ())}
-    closed = {key for key in base.facts.budgets if not base.budget(key).status.disruptions_allowed}
-    held: dict[tuple[str, ...], list[str]] = {}
+    unready = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
+    may_heal = {*base.pending, *map(key_of, unready)} - base.facts.unwell
+    may_relax = {budget for key in may_heal for budget in guards.get(key, ())}
+    exhausted = {
+        key for key in base.facts.budgets if not base.budget(key).status.disruptions_allowed
+    }
+    nodes_by_budgets: dict[tuple[str, ...], list[str]] = {}
     for name in names:
         for pod in base.movable(name):
             budgets = guards.get(key_of(pod), ())
             is_final = len(budgets) > 1 or (
-                budgets and budgets[0] in closed and budgets[0] not in waiting
+                budgets and budgets[0] in exhausted and budgets[0] not in may_relax
             )
             if is_final and not base.may_evict(pod):
-                held.setdefault(budgets, []).append(name)
-    for name in dict.fromkeys(nodes[0] for nodes in held.values()):
+                nodes_by_budgets.setdefault(budgets, []).append(name)
+    for name in dict.fromkeys(nodes[0] for nodes in nodes_by_budgets.values()):
         event = partial(node_operations.upgrade_wave, [name], surge)
         after = apply_to_fork(
             base if len(inquiry.answer.problems) >= 3 else inquiry.running(), event
@@ -431,7 +452,7 @@ def _report_unevictable_pods(inquiry: WhatIfEvaluation, names: Sequence[str], su
             inquiry.conclude(after.steps, ())
             inquiry.has_run(after)
             inquiry.record(after)
-    blocked = sorted({name for nodes in held.values() for name in nodes})
+    blocked = sorted({name for nodes in nodes_by_budgets.values() for name in nodes})
     if inquiry.answer.problems:
         inquiry.answer.figures = f"{len(blocked):,} of {format_count(len(names), 'node')} blocked"
         inquiry.answer.remarks.append(

@@ -59,10 +59,10 @@ class EventDrivenStepper:
 
     def take(self, action: Action) -> None:
         """Take one step and deliver its writes to all watchers. Raises ``NotEnabled``."""
-        for seen in self._step(action):
-            if isinstance(seen, ApiEvent):
-                self._deliver(seen.obj)
-            self.see(seen)
+        for observation in self._step(action):
+            if isinstance(observation, ApiEvent):
+                self._deliver(observation.obj)
+            self.see(observation)
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is enabled, and return whether it was."""
@@ -71,11 +71,11 @@ class EventDrivenStepper:
         return is_possible
 
     def _step(self, action: Action) -> tuple[Observation, ...]:
-        moved = self.model.step(self.plane, action)
-        self.plane, self.count = moved.state, self.count + 1
+        transition = self.model.step(self.plane, action)
+        self.plane, self.count = transition.state, self.count + 1
         if self.count <= MAX_TRACE_STEPS:
             self.actions.append(action)
-        return moved.observed
+        return transition.observed
 
     def _deliver(self, obj: Any) -> None:
         self._step(UPDATE_WATCH_CACHE)
@@ -104,17 +104,17 @@ class EventDrivenStepper:
 
     def add(self, node: Node) -> None:
         """Start a machine and register its node."""
-        self._offer("spare_nodes", node)
+        self._add_to_config("spare_nodes", node)
         self.take(AddNode(node.metadata.name))
         self.work(kubelet_process_name(node.metadata.name), [HEARTBEAT_QUEUE_KEY])
 
     def apply(self, obj: Any) -> None:
         """Create the object as a user."""
-        self._offer("edits", obj)
+        self._add_to_config("edits", obj)
         self.try_step(Apply(f"{obj.kind} {key_of(obj)}"))
         self.send(KUBECTL)
 
-    def _offer(self, field: str, obj: Any) -> None:
+    def _add_to_config(self, field: str, obj: Any) -> None:
         """Add an object that a user will create to the configuration, including that of the
         trace.
         """

@@ -84,16 +84,17 @@ class WhatIfEvaluation:
         """
         if self.runs and self._running is None:
             self.tell("loading the cluster into the simulator")
-            self._running = SimulatedCluster(self.base, self._has_come)
+            self._running = SimulatedCluster(self.base, self._record_progress)
         return self._running or self.base
 
-    def _has_come(self, cluster: SimulatedCluster) -> None:
+    def _record_progress(self, cluster: SimulatedCluster) -> None:
         """Record the simulation's progress in the result, until there is a verdict."""
         answer = self.answer
         if answer.verdict == "undecided":
             answer.run = SimulationProgress(
                 cluster.driver.count, cluster.evictions, len(cluster.replaced)
             )
+            # Throttle the progress reports.
             if not len(cluster.steps) % 32:
                 self.tell(": ".join(filter(None, (answer.figures, str(answer.run)))))
 
@@ -109,11 +110,14 @@ class WhatIfEvaluation:
         return apply_to_fork(self.running(), event, planned.order)
 
     def expect(self, grounds: str, after: PlannedCluster) -> None:
-        """Announce a provisional result: the cluster's first problem, if it has one."""
-        found = next(find_problems(self.base, after), None)
-        if found is None and not self.force:
-            found = next(find_unmanaged_evictions(self.base.facts, after.steps), None)
-        outcome = "works" if found is None else f"fails: {found.title} ({found.why})"
+        """Announce a provisional result: the cluster's first problem, if it has one.
+
+        ``grounds`` names what the result is based on, such as "planning".
+        """
+        problem = next(find_problems(self.base, after), None)
+        if problem is None and not self.force:
+            problem = next(find_unmanaged_evictions(self.base.facts, after.steps), None)
+        outcome = "works" if problem is None else f"fails: {problem.title} ({problem.why})"
         self.answer.provisional = f"{grounds}, the operation {outcome}"
         self.announce(self.answer.provisional)
 
@@ -150,32 +154,36 @@ class WhatIfEvaluation:
     def play(
         self, event: NodeOperation, when: str = "", first: PlannedCluster | None = None
     ) -> PlannedCluster:
-        """Plan the operation in each pod order and return the best outcome. Warn if the order
-        matters.
+        """Plan the operation in each pod order and return the best outcome.
+
+        Warn if the order matters; ``when`` is a phrase for that warning. ``first`` is the outcome
+        in the default order, if it is already known.
         """
         runs = [first or apply_to_fork(self.base, event)]
         if len(runs[0].steps) <= MAX_STEPS_FOR_RETRY:
             runs += [apply_to_fork(self.base, event, order) for order in list(POD_ORDERS)[1:]]
-        good = [each for each in runs if has_succeeded(self.base, each)]
-        bad = [each for each in runs if each not in good]
-        if good and bad:
+        succeeded = [each for each in runs if has_succeeded(self.base, each)]
+        failed = [each for each in runs if each not in succeeded]
+        if succeeded and failed:
             self.answer.warnings.append(
-                f"capacity is tight{when}: scheduling succeeds with pod order '{good[0].order}', "
-                f"but fails with '{bad[0].order}': {next(find_problems(self.base, bad[0])).title}"
+                f"capacity is tight{when}: scheduling succeeds "
+                f"with pod order '{succeeded[0].order}', "
+                f"but fails with '{failed[0].order}': "
+                f"{next(find_problems(self.base, failed[0])).title}"
             )
-        return (good or runs)[0]
+        return (succeeded or runs)[0]
 
     def judge(
         self, before: PlannedCluster, after: PlannedCluster, event: NodeOperation, lead: str = ""
     ) -> None:
         """Add the problems that the operation caused. ``lead`` describes what preceded it."""
-        found = self.answer.problems
-        known, first = {each.about for each in found}, len(found)
-        found.extend(each for each in find_problems(before, after) if each.about not in known)
-        for at in range(first, min(len(found), MAX_SHRUNK_PROBLEMS)):
-            steps = _shrink_schedule(before.plan(), after, event, found[at])
-            found[at] = evolve(
-                found[at], schedule=(ScheduleStep("before", why=lead),) * bool(lead) + steps
+        problems = self.answer.problems
+        known, first_new = {each.about for each in problems}, len(problems)
+        problems.extend(each for each in find_problems(before, after) if each.about not in known)
+        for index in range(first_new, min(len(problems), MAX_SHRUNK_PROBLEMS)):
+            steps = _shrink_schedule(before.plan(), after, event, problems[index])
+            problems[index] = evolve(
+                problems[index], schedule=(ScheduleStep("before", why=lead),) * bool(lead) + steps
             )
 
     def conclude(self, steps: Sequence[ScheduleStep], outages: Iterable[Owner]) -> None:
@@ -186,10 +194,10 @@ class WhatIfEvaluation:
         answer.warnings += find_disruption_warnings(self.base, steps, answer.waves)
         if not self.force:
             answer.problems += find_unmanaged_evictions(facts, steps)
-        if bare := [
+        if bare_pods := [
             s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"
         ]:
-            facts.assume(ASSUME_BARE_PODS_RESCHEDULED, *bare)
+            facts.assume(ASSUME_BARE_PODS_RESCHEDULED, *bare_pods)
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
         manifests = facts.admission.manifests
         unknown = abbreviate_names(
@@ -198,11 +206,14 @@ class WhatIfEvaluation:
             if any(list_missing_dra_inputs(manifests, key.partition("/")[0], facts.pods[key].spec))
         )
         answer.undecided = unknown and f"not evaluated: the resourceClaims of {unknown}"
-        if held := [s.pod for s in steps if s.verb == "evict" and s.pod in facts.operated]:
-            owners = abbreviate_names(facts.operated[key] for key in held)
+        if operator_guarded := [
+            s.pod for s in steps if s.verb == "evict" and s.pod in facts.operated
+        ]:
+            owners = abbreviate_names(facts.operated[key] for key in operator_guarded)
             reason = (
                 f"the drain ends only if the operator of {owners} releases "
-                f"{abbreviate_names(held)} from its PodDisruptionBudget, which is not simulated"
+                f"{abbreviate_names(operator_guarded)} from "
+                f"its PodDisruptionBudget, which is not simulated"
             )
             answer.undecided = "; ".join(filter(None, (answer.undecided, reason)))
 
@@ -210,8 +221,8 @@ class WhatIfEvaluation:
         self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]
     ) -> None:
         """Find how many more nodes, copied from ``likes`` in turn, make the operation succeed."""
-        waiting = sum(map(len, find_newly_pending_pods(self.base, after).values()))
-        if not waiting or not likes or len(after.steps) > MAX_STEPS_FOR_RETRY:
+        pending_count = sum(map(len, find_newly_pending_pods(self.base, after).values()))
+        if not pending_count or not likes or len(after.steps) > MAX_STEPS_FOR_RETRY:
             return
 
         def works(number: int, base: PlannedCluster = self.base) -> bool:
@@ -219,7 +230,7 @@ class WhatIfEvaluation:
             node_operations.add_node_copies(list(islice(cycle(likes), number)), larger)
             return has_succeeded(larger, apply_to_fork(larger, event))
 
-        number = find_minimum_working(works, max(waiting + len(after.refused), len(likes)))
+        number = find_minimum_working(works, max(pending_count + len(after.refused), len(likes)))
         if number is not None and (self._running is None or works(number, self._running)):
             self.answer.remedies.append(
                 f"{format_count(number, 'more node')} like {abbreviate_names(likes[:number])}"
@@ -245,13 +256,13 @@ def _shrink_schedule(
     """Return the operation's steps without the pods that are not needed to reproduce the
     problem.
     """
-    shown = [after, problem]
+    smallest_failure = [after, problem]
 
     def shows(keys: Collection[str]) -> bool:
-        again = apply_to_fork(before, event, after.order, frozenset(keys))
-        for each in find_problems(before, again):
+        rerun = apply_to_fork(before, event, after.order, frozenset(keys))
+        for each in find_problems(before, rerun):
             if (each.about, each.why) == (problem.about, problem.why):
-                shown[:] = again, each
+                smallest_failure[:] = rerun, each
                 return True
         return False
 
@@ -262,10 +273,11 @@ def _shrink_schedule(
         )
     )
     siblings = [key for key in keys if owners.get(key) == owners[problem.pods[0]]]
+    # First try the problem's first pod alone, then only the pods of its owner.
     keys = next((fewer for fewer in ([problem.pods[0]], siblings) if shows(fewer)), keys)
     for key in reversed(keys) if 1 < len(keys) <= MAX_PODS_TO_SHRINK else ():
         fewer = [each for each in keys if each != key]
         keys = fewer if shows(fewer) else keys
-    cluster, ending = shown
-    assert isinstance(cluster, PlannedCluster) and isinstance(ending, Blocker)
-    return (*(each for each in cluster.steps if each.verb != "drain"), *ending.schedule)
+    cluster, shrunk_problem = smallest_failure
+    assert isinstance(cluster, PlannedCluster) and isinstance(shrunk_problem, Blocker)
+    return (*(each for each in cluster.steps if each.verb != "drain"), *shrunk_problem.schedule)

@@ -31,10 +31,11 @@ MAX_SOLVER_SECONDS = 10.0
 
 
 def _build_placement_problem(
-    base: PlannedCluster, cluster: PlannedCluster, loose: Collection[str]
+    base: PlannedCluster, cluster: PlannedCluster, movable: Collection[str]
 ) -> PlacementProblem:
-    """Build the problem of placing the ``loose`` pods. Pods that are pending in ``base`` are
-    omitted.
+    """Build the problem of placing the ``movable`` pods.
+
+    Pods that are pending in ``base`` are omitted.
     """
     facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
     assert storage is not None
@@ -42,8 +43,8 @@ def _build_placement_problem(
     for pod in (*(pod for info in infos for pod in info.pods), *cluster.pending.values()):
         key = key_of(pod)
         if key not in base.pending and key not in facts.written_off:
-            is_loose = key in loose and not facts.stays(key)
-            pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_loose else pod)
+            is_movable = key in movable and not facts.stays(key)
+            pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_movable else pod)
     stored = (*storage.claims.values(), *storage.volumes.values(), *storage.classes)
     return build_problem(
         (info.node for info in infos),
@@ -99,23 +100,28 @@ def check_placement_exists(inquiry: WhatIfEvaluation, after: PlannedCluster) -> 
     if _has_filters_unknown_to_solver(after):
         return True
     inquiry.tell("searching for a placement")
-    loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
-    problem = _build_placement_problem(inquiry.base, after, loose)
-    found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
-    if isinstance(found, Infeasible):
-        reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
+    displaced = {*(each.pod for each in after.steps), *after.pending, *after.refused}
+    problem = _build_placement_problem(inquiry.base, after, displaced)
+    feasibility = decide_feasibility(
+        problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2))
+    )
+    if isinstance(feasibility, Infeasible):
+        reasons = "".join(f"\n  - {reason}" for reason in feasibility.reasons)
         remark = f"no placement exists, because these constraints conflict:{reasons}"
-    elif isinstance(found, Feasible):
-        where = abbreviate_names(
-            (f"{format_count(e.count, 'pod')} of {e.group.name} on {e.node}" for e in found.steps),
+    elif isinstance(feasibility, Feasible):
+        placement = abbreviate_names(
+            (
+                f"{format_count(e.count, 'pod')} of {e.group.name} on {e.node}"
+                for e in feasibility.steps
+            ),
             8,
         )
-        remark = f"a placement exists, but the scheduler does not find it: {where}"
+        remark = f"a placement exists, but the scheduler does not find it: {placement}"
     else:
-        remark = f"undecided whether a placement exists: {found.why}"
+        remark = f"undecided whether a placement exists: {feasibility.why}"
     inquiry.answer.remarks.append(remark)
-    inquiry.answer.placement_exists = {Feasible: True, Infeasible: False}.get(type(found))
-    return not isinstance(found, Infeasible)
+    inquiry.answer.placement_exists = {Feasible: True, Infeasible: False}.get(type(feasibility))
+    return not isinstance(feasibility, Infeasible)
 
 
 def find_infeasible_loss(inquiry: WhatIfEvaluation, lose: int | str) -> tuple[str, ...] | None:
@@ -127,11 +133,11 @@ def find_infeasible_loss(inquiry: WhatIfEvaluation, lose: int | str) -> tuple[st
     if _has_filters_unknown_to_solver(inquiry.base):
         return None
     inquiry.tell("searching for a placement after each node loss")
-    problem, end = (
+    problem, deadline = (
         _build_placement_problem(inquiry.base, inquiry.base, ()),
         monotonic() + inquiry.left() / 2,
     )
-    found = check_node_loss(problem, lose, lambda: end - monotonic())
+    found = check_node_loss(problem, lose, lambda: deadline - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None
     inquiry.answer.remarks.append(

@@ -81,6 +81,8 @@ WORKLOAD_LABEL = "wavetank.example/workload"
 """The label by which a generated workload selects exactly its own pods."""
 
 UNREADY_IMAGE = "never-ready:1"
+"""The image for replacements of pods that must stay unready."""
+
 READINESS_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
 JOB_BACKOFF_LIMIT = 10_000
 
@@ -101,9 +103,11 @@ class InitialStateBuilder:
         self._uids, self._numbers = count(1), count(1)
         self._classes: dict[str, PriorityClass] = {}
         self._runtimes: dict[FrozenMap[str, int], RuntimeClass] = {}
-        self._rejecting = self._find_rejecting_namespaces()
-        self._governed = {each.metadata.namespace for each in self.facts.objects["ResourceQuota"]}
-        self._governed |= self._rejecting
+        self._rejecting_namespaces = self._find_rejecting_namespaces()
+        self._admission_namespaces = {
+            each.metadata.namespace for each in self.facts.objects["ResourceQuota"]
+        }
+        self._admission_namespaces |= self._rejecting_namespaces
 
     def _find_rejecting_namespaces(self) -> set[str]:
         """Return the namespaces in which admission rejects a replacement, regardless of quotas.
@@ -137,46 +141,59 @@ class InitialStateBuilder:
         objects = [
             obj
             for owner, keys in facts.members.items()
-            for obj in self._of_owner(owner, {k: pods[k] for k in keys if k in pods}, scales[owner])
+            for obj in self._objects_for_owner(
+                owner, {k: pods[k] for k in keys if k in pods}, scales[owner]
+            )
         ]
         objects += (
-            self._stored(obj) for kind in KINDS_COPIED_UNCHANGED for obj in facts.objects[kind]
+            self._with_new_metadata(obj)
+            for kind in KINDS_COPIED_UNCHANGED
+            for obj in facts.objects[kind]
         )
         for obj in (obj for kind in KINDS_WITH_RECOMPUTED_STATUS for obj in facts.objects[kind]):
-            objects.append(type(obj)(self._stored(obj).metadata, obj.spec))
-        ranges = (o for o in facts.objects["LimitRange"] if o.metadata.namespace in self._rejecting)
-        objects += map(self._stored, ranges)
+            objects.append(type(obj)(self._with_new_metadata(obj).metadata, obj.spec))
+        ranges = (
+            o
+            for o in facts.objects["LimitRange"]
+            if o.metadata.namespace in self._rejecting_namespaces
+        )
+        objects += map(self._with_new_metadata, ranges)
         objects += (*self._storage(), *self._classes.values(), *self._runtimes.values())
         kinds = {obj.kind for obj in objects}
-        playing = [
+        controllers = [
             CORDON_TAINT_CONTROLLER,
             DISRUPTION_CONTROLLER,
             REPLICA_SET_CONTROLLER,
             SCHEDULER,
         ]
-        playing += [each for kind, each in CONTROLLERS_BY_KIND.items() if kind in kinds]
+        controllers += [each for kind, each in CONTROLLERS_BY_KIND.items() if kind in kinds]
         if any(claim.status.phase != BOUND for claim in storage.claims.values()):
-            playing.append(PV_CONTROLLER)
+            controllers.append(PV_CONTROLLER)
         return KubeConfig(
-            nodes=tuple(self._stored(info.node) for info in base.snapshot.nodes),
+            nodes=tuple(self._with_new_metadata(info.node) for info in base.snapshot.nodes),
             objects=(),
             running=tuple(objects),
-            controllers=tuple(each.name for each in playing),
+            controllers=tuple(each.name for each in controllers),
             schedulers=(facts.config,),
             bad_images=(UNREADY_IMAGE,),
             faults=FrozenMap(),
         )
 
-    def _meta(self, name: str, space: str, **more: Any) -> ObjectMeta:
-        return ObjectMeta(name, space, Uid(f"uid-{next(self._uids):04}"), 1, **more)
+    def _meta(self, name: str, namespace: str, **more: Any) -> ObjectMeta:
+        return ObjectMeta(name, namespace, Uid(f"uid-{next(self._uids):04}"), 1, **more)
 
-    def _stored(self, obj: Any) -> Any:
-        was = obj.metadata
-        meta = self._meta(was.name, was.namespace, labels=was.labels, annotations=was.annotations)
-        if obj.kind == "Namespace" and was.name not in self._rejecting:
-            meta = evolve(meta, labels=was.labels.discard(ENFORCE_LABEL))
+    def _with_new_metadata(self, obj: Any) -> Any:
+        original_meta = obj.metadata
+        meta = self._meta(
+            original_meta.name,
+            original_meta.namespace,
+            labels=original_meta.labels,
+            annotations=original_meta.annotations,
+        )
+        if obj.kind == "Namespace" and original_meta.name not in self._rejecting_namespaces:
+            meta = evolve(meta, labels=original_meta.labels.discard(ENFORCE_LABEL))
         if obj.kind == "PersistentVolumeClaim":
-            meta = evolve(meta, deletion_timestamp=was.deletion_timestamp)
+            meta = evolve(meta, deletion_timestamp=original_meta.deletion_timestamp)
         return evolve(obj, metadata=meta)
 
     def _storage(self) -> Iterator[Any]:
@@ -186,17 +203,21 @@ class InitialStateBuilder:
         storage = self.base.snapshot.storage
         assert storage is not None
         volumes = dict(storage.volumes)
-        for claim in map(self._stored, storage.claims.values()):
+        for claim in map(self._with_new_metadata, storage.claims.values()):
             if claim.status.phase == BOUND:
                 name = claim.spec.rest.get("volumeName") or f"pvc-{claim.metadata.uid}"
                 volume = volumes.get(name) or PersistentVolume(ObjectMeta(name, ""))
-                if name not in volumes and (of := storage_class_of(claim, storage.classes)):
-                    volume = evolve(volume, spec=build_provisioned_volume(claim, of, None).spec)
+                if name not in volumes and (
+                    storage_class := storage_class_of(claim, storage.classes)
+                ):
+                    volume = evolve(
+                        volume, spec=build_provisioned_volume(claim, storage_class, None).spec
+                    )
                 volumes[name] = with_claim_ref(volume, claim)
                 spec = evolve(claim.spec, rest=claim.spec.rest.set("volumeName", name))
                 claim = evolve(claim, spec=spec)
             yield claim
-        yield from map(self._stored, (*volumes.values(), *storage.classes))
+        yield from map(self._with_new_metadata, (*volumes.values(), *storage.classes))
 
     def _scales(self) -> dict[Owner, int | None]:
         """Return each owner's scale, or None if it has none.
@@ -206,56 +227,65 @@ class InitialStateBuilder:
         """
         facts = self.facts
         scales = {o: facts.replicas.get(o, len(keys)) for o, keys in facts.members.items()}
-        guarded: dict[str, dict[Owner, None]] = defaultdict(dict)
+        owners_by_budget: dict[str, dict[Owner, None]] = defaultdict(dict)
         for owner, keys in facts.members.items():
             for budget in facts.guards.get(keys[0], ()) if owner.kind != Pod.kind else ():
-                guarded[budget][owner] = None
-        for given in facts.objects["PodDisruptionBudget"]:
-            owners = guarded[key_of(given)]
+                owners_by_budget[budget][owner] = None
+        for pdb in facts.objects["PodDisruptionBudget"]:
+            owners = owners_by_budget[key_of(pdb)]
             unknown = next((each for each in owners if each not in facts.replicas), None)
-            is_scale = given.status.expected_pods and not isinstance(given.spec.min_available, int)
+            is_scale = pdb.status.expected_pods and not isinstance(pdb.spec.min_available, int)
             if unknown and is_scale:
-                scales[unknown] += given.status.expected_pods - sum(scales[o] for o in owners)
+                scales[unknown] += pdb.status.expected_pods - sum(scales[o] for o in owners)
         return {**scales, **dict.fromkeys(facts.uncountable.values())}
 
-    def _of_owner(self, owner: Owner, pods: dict[str, Pod], scale: int | None) -> Iterator[Any]:
+    def _objects_for_owner(
+        self, owner: Owner, pods: dict[str, Pod], scale: int | None
+    ) -> Iterator[Any]:
+        """Yield the pods of one owner, and the workloads that will replace them."""
         if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
-            yield from self._unmanaged(owner, pods)
+            yield from self._unmanaged_pods(owner, pods)
             return
-        own = LabelSelector(FrozenMap({WORKLOAD_LABEL: f"w{next(self._numbers)}"}))
+        selector = LabelSelector(FrozenMap({WORKLOAD_LABEL: f"w{next(self._numbers)}"}))
         groups: dict[PodTemplate, list[tuple[PodSpec, list[Pod]]]] = defaultdict(list)
-        for alike in self._alike(pods):
-            groups[self._template(alike[0], own)].append((self.spec_of(alike[0]), alike))
-        if members := self._stateful(owner, pods, own):
+        for equal_pods in self._group_equal_pods(pods):
+            groups[self._template(equal_pods[0], selector)].append(
+                (self.spec_of(equal_pods[0]), equal_pods)
+            )
+        if members := self._stateful_set_objects(owner, pods, selector):
             yield from members
             return
-        above: tuple[OwnerReference, ...] = ()
+        owner_refs: tuple[OwnerReference, ...] = ()
         is_job = owner.kind == Job.kind or scale is None  # a Job replaces pods and has no scale
         if groups and not is_job and (len(groups) > 1 or scale != len(pods)):
-            wanted = DeploymentSpec(scale or 0, own, next(iter(groups)))
+            wanted = DeploymentSpec(scale or 0, selector, next(iter(groups)))
             deployment = Deployment(self._meta(self._name(owner), owner.namespace), wanted)
-            above = (owner_of(deployment),)
+            owner_refs = (owner_of(deployment),)
             yield deployment
         for template, shapes in groups.items():
-            meta = self._meta(self._name(owner), owner.namespace, owner_references=above)
-            number = sum(len(alike) for _, alike in shapes)
-            workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
+            meta = self._meta(self._name(owner), owner.namespace, owner_references=owner_refs)
+            number = sum(len(equal_pods) for _, equal_pods in shapes)
+            workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, selector, template))
             if is_job:
                 workload = Job(
                     meta,
                     JobSpec(
-                        number, None, JOB_BACKOFF_LIMIT, own, _never_finishing_template(template)
+                        number,
+                        None,
+                        JOB_BACKOFF_LIMIT,
+                        selector,
+                        _never_finishing_template(template),
                     ),
                 )
             yield workload
-            for spec, alike in shapes:
-                yield from self._pods(alike, spec, template.labels, (owner_of(workload),))
+            for spec, equal_pods in shapes:
+                yield from self._pods(equal_pods, spec, template.labels, (owner_of(workload),))
 
     def _name(self, owner: Owner) -> str:
         """Return a workload name whose generated pod names cannot collide with existing ones."""
         return f"{owner.name[:40].rstrip('.')}-w{next(self._numbers)}"
 
-    def _alike(self, pods: dict[str, Pod]) -> list[list[Pod]]:
+    def _group_equal_pods(self, pods: dict[str, Pod]) -> list[list[Pod]]:
         """Group the pods that share all their parts, as the reader of large dumps makes them do."""
         found: dict[Hashable, list[Pod]] = defaultdict(list)
         for key, pod in pods.items():
@@ -272,7 +302,7 @@ class InitialStateBuilder:
         priority.
         """
         spec = minimal_spec_of(pod, self.facts.profile_of(pod).config.scheduler_name)
-        if not self._governed:
+        if not self._admission_namespaces:
             return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
         class_name, rest = (
@@ -288,29 +318,32 @@ class InitialStateBuilder:
                 break
         return evolve(spec, rest=spec.rest.set("priorityClassName", name))
 
-    def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
+    def _template(self, pod: Pod, selector: LabelSelector, *, is_well: bool = False) -> PodTemplate:
         """Return the template of the pod's replacement."""
         meta, wanted = pod.metadata, replacement_spec_of(self.facts, pod, is_made=False)
         spec = self.spec_of(Pod(meta, wanted))
         if self._needs_all_resources(Pod(meta, wanted)):
             spec = self._with_runtime_class(with_original_resources(spec, wanted))
-        notes = meta.annotations if custom_scheduler_plugins() else FrozenMap[str, str]()
-        if meta.namespace in self._rejecting and meta.namespace in self.facts.admission.secured:
+        annotations = meta.annotations if custom_scheduler_plugins() else FrozenMap[str, str]()
+        if (
+            meta.namespace in self._rejecting_namespaces
+            and meta.namespace in self.facts.admission.secured
+        ):
             rejection = admit_replacement_pod(self.facts, pod, is_made=False).rejection
             spec = with_security_fields(spec, wanted, is_rejected=bool(rejection))
-            notes = notes.update(security_annotations(pod))
+            annotations = annotations.update(security_annotations(pod))
         spec = pin_to_node(spec, wanted.node_name)
         if key_of(pod) in self.facts.unwell and not is_well:
             spec = _with_first_container(spec, image=UNREADY_IMAGE, readiness_probe=READINESS_PROBE)
-        labels = meta.labels.update(own.match_labels)
-        return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
+        labels = meta.labels.update(selector.match_labels)
+        return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=annotations), spec)
 
     def _needs_all_resources(self, pod: Pod) -> bool:
         """Return whether admission could treat the pod's minimal spec differently from its own."""
         spec, quotas = pod.spec, self.facts.creator.quotas
         if not (spec.init_containers or spec.overhead or spec.resources):
             return False
-        return pod.metadata.namespace in self._rejecting or quotas.requires_more_of(pod)
+        return pod.metadata.namespace in self._rejecting_namespaces or quotas.requires_more_of(pod)
 
     def _with_runtime_class(self, spec: PodSpec) -> PodSpec:
         """Name a generated RuntimeClass with the pod's overhead, as admission requires."""
@@ -329,19 +362,26 @@ class InitialStateBuilder:
         labels: FrozenMap[str, str],
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
-        pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS)
-        spec = prepare_for_storage(first).spec  # else defaulting on update would change the spec
-        runs = generate_api_pod_status(
-            first, running_pod_sandbox(Machine(Node(ObjectMeta())), first, 0)
+        pending, prototype = (
+            self.base.pending,
+            Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS),
+        )
+        spec = prepare_for_storage(
+            prototype
+        ).spec  # else defaulting on update would change the spec
+        running_status = generate_api_pod_status(
+            prototype, running_pod_sandbox(Machine(Node(ObjectMeta())), prototype, 0)
         )
         for pod in alike:
-            was, node, status = pod.metadata, pod.spec.node_name, pod.status
-            meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
+            original_meta, node, status = pod.metadata, pod.spec.node_name, pod.status
+            meta = self._meta(
+                original_meta.name, original_meta.namespace, labels=labels, owner_references=owners
+            )
             if pending and key_of(pod) in pending:
                 yield Pod(meta, pin_to_node(spec, node), PENDING_STATUS)
             else:
                 status = (
-                    runs
+                    running_status
                     if status.ready
                     else PENDING_STATUS
                     if status.phase == "Pending"
@@ -349,12 +389,16 @@ class InitialStateBuilder:
                 )
                 yield Pod(meta, evolve(spec, node_name=node), status)
 
-    def _unmanaged(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
+    def _unmanaged_pods(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
         owners = () if owner.kind == Pod.kind else (daemon_set_reference(owner.name),)
-        for alike in self._alike(pods):
-            yield from self._pods(alike, self.spec_of(alike[0]), alike[0].metadata.labels, owners)
+        for equal_pods in self._group_equal_pods(pods):
+            yield from self._pods(
+                equal_pods, self.spec_of(equal_pods[0]), equal_pods[0].metadata.labels, owners
+            )
 
-    def _stateful(self, owner: Owner, pods: dict[str, Pod], own: LabelSelector) -> list[Any]:
+    def _stateful_set_objects(
+        self, owner: Owner, pods: dict[str, Pod], selector: LabelSelector
+    ) -> list[Any]:
         """Return the StatefulSet, its revision and its pods, or [] if no single template fits all
         pods.
         """
@@ -368,7 +412,7 @@ class InitialStateBuilder:
         for pod in pods.values():
             if not storage_matches(given, pod, ordinal_of(pod)):
                 return []
-            member_template = self._template(pod, own, is_well=True)
+            member_template = self._template(pod, selector, is_well=True)
             labels = (
                 member_template.labels.discard(POD_NAME_LABEL)
                 .discard(POD_INDEX_LABEL)
@@ -397,7 +441,7 @@ class InitialStateBuilder:
             )
         spec = StatefulSetSpec(
             given_spec.replicas,
-            own,
+            selector,
             template,
             pod_management_policy=given_spec.pod_management_policy,
             volume_claim_templates=given_spec.volume_claim_templates,
@@ -405,21 +449,21 @@ class InitialStateBuilder:
         )
         workload = prepare_for_storage(StatefulSet(self._meta(owner.name, owner.namespace), spec))
         revision = self._revision(workload, next(iter(pods.values())))
-        shared = own.match_labels.set(REVISION_HASH_LABEL, revision.metadata.name)
-        found: list[Any] = [workload, revision]
+        shared = selector.match_labels.set(REVISION_HASH_LABEL, revision.metadata.name)
+        objects: list[Any] = [workload, revision]
         for key, pod in pods.items():
             if key not in self.base.pending or not self.base.waits_for(pod):
                 labels = pod.metadata.labels.update(shared).set(POD_NAME_LABEL, pod.metadata.name)
-                found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
-        return found
+                objects += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
+        return objects
 
     def _revision(self, workload: StatefulSet, pod: Pod) -> Any:
         """Return the only revision, named as in the pod's label, which selectors may depend on."""
         revision = new_revision(workload, template_to_patch(workload.spec.template), 1, 0)
-        was, label = revision.metadata, pod.metadata.labels.get(REVISION_HASH_LABEL, "")
-        name = label if label.startswith(workload.metadata.name) else was.name
-        more = {"labels": was.labels, "owner_references": was.owner_references}
-        return evolve(revision, metadata=self._meta(name, was.namespace, **more))
+        original_meta, label = revision.metadata, pod.metadata.labels.get(REVISION_HASH_LABEL, "")
+        name = label if label.startswith(workload.metadata.name) else original_meta.name
+        more = {"labels": original_meta.labels, "owner_references": original_meta.owner_references}
+        return evolve(revision, metadata=self._meta(name, original_meta.namespace, **more))
 
 
 def daemon_set_reference(name: str) -> OwnerReference:

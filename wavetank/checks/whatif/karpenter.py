@@ -119,7 +119,9 @@ class KarpenterAutoscaler:
 
     def provision(self, cluster: PlannedCluster) -> bool:
         """Add a node for the first pending pod that a pool can serve. Return whether one was."""
-        found = next(((k, n) for k, n in self._offers(cluster) if isinstance(n, Node)), None)
+        found = next(
+            ((k, n) for k, n in self._nodes_for_pending_pods(cluster) if isinstance(n, Node)), None
+        )
         if found is not None:
             pool = found[1].metadata.labels[POOL_LABEL]
             cluster.facts.assume("the cloud has capacity for the nodes that NodePools add", pool)
@@ -129,22 +131,22 @@ class KarpenterAutoscaler:
 
     def why_not(self, cluster: PlannedCluster, key: str) -> str:
         """Return why no pool adds a node for a pending pod."""
-        offer = self._offer(cluster, cluster.pending[key])
+        offer = self._node_for_pod(cluster, cluster.pending[key])
         return offer if isinstance(offer, str) else ""
 
-    def _offers(self, cluster: PlannedCluster) -> Iterator[tuple[str, Node | str]]:
-        seen = set()
+    def _nodes_for_pending_pods(self, cluster: PlannedCluster) -> Iterator[tuple[str, Node | str]]:
+        tried_shapes = set()
         for key, pod in cluster.pending.items():
             shape = pod.metadata.namespace, pod.metadata.labels, pod.spec
-            if shape in seen or cluster.facts.stays(key) or cluster.held_back(pod):
+            if shape in tried_shapes or cluster.facts.stays(key) or cluster.held_back(pod):
                 continue
-            seen.add(shape)
+            tried_shapes.add(shape)
             if not select_node(
                 pod, cluster.snapshot, (), cluster.facts.profile_of(pod), enough=1
             ).node:
-                yield key, self._offer(cluster, pod)
+                yield key, self._node_for_pod(cluster, pod)
 
-    def _offer(self, cluster: PlannedCluster, pod: Pod) -> Node | str:
+    def _node_for_pod(self, cluster: PlannedCluster, pod: Pod) -> Node | str:
         """Return the node that a pool would add for the pod, or the reason why none does."""
         why, profile = "", cluster.facts.profile_of(pod)
         for pool in self.pools:
@@ -156,10 +158,15 @@ class KarpenterAutoscaler:
                 if profile.refuses(pod, info, with_node(cluster.snapshot, info)) is not None:
                     continue
                 size = {**node.status.allocatable, "nodes": 1}
-                over = [n for n, most in pool.limits.items() if used[n] + size.get(n, 0) > most]
-                if not over:
+                exceeded = [
+                    n for n, maximum in pool.limits.items() if used[n] + size.get(n, 0) > maximum
+                ]
+                if not exceeded:
                     return node
-                limit = f"{over[0]} {format_resource_quantity(over[0], pool.limits[over[0]])}"
+                limit = (
+                    f"{exceeded[0]} "
+                    f"{format_resource_quantity(exceeded[0], pool.limits[exceeded[0]])}"
+                )
                 why = why or attach_facts(
                     f"another node would exceed the limits of NodePool {pool.name} ({limit})",
                     FailureReason.POOL_LIMIT,
@@ -172,8 +179,8 @@ class KarpenterAutoscaler:
         names = (
             n for n, each in self.nodes.items() if each.metadata.labels.get(POOL_LABEL) == pool
         )
-        like = next((name for name in names if cluster.snapshot.named(name)), None)
-        return [] if like is None else daemon_pods_for(cluster, like)
+        sibling = next((name for name in names if cluster.snapshot.named(name)), None)
+        return [] if sibling is None else daemon_pods_for(cluster, sibling)
 
     def _zones(self, cluster: PlannedCluster, pool: NodePool) -> list[str]:
         """Return the pool's zones, except those that have lost all their nodes."""
@@ -185,23 +192,28 @@ class KarpenterAutoscaler:
         return [z for z in dict.fromkeys((*zones.values(), *named)) if not (is_zonal and z in down)]
 
     def _candidates(self, cluster: PlannedCluster, pool: NodePool, pod: Pod) -> Iterator[Node]:
+        """Yield the nodes that the pool could add: copies of its nodes, then common sizes."""
         names = (f"{pool.name}-{number}" for number in count(1))
         name = next(n for n in names if n not in self.nodes and not cluster.snapshot.named(n))
         members = _nodes_in_pool(pool, list(self.nodes.values()))
         shapes = {(e.status.allocatable, e.metadata.labels.get(INSTANCE_TYPE)): e for e in members}
-        sized = [
+        instance_types = [
             (dict(clone_node(each, name).metadata.labels), each.status.allocatable)
             for each in shapes.values()
         ]
         is_pinned = any(e.key == INSTANCE_TYPE and e.operator == "In" for e in pool.requirements)
-        if not (is_pinned and sized):
-            sized += _common_instance_types(pool, pod)
+        if not (is_pinned and instance_types):
+            instance_types += _common_instance_types(pool, pod)
         zones = self._zones(cluster, pool)
-        for given, allocatable in sized:
+        for type_labels, allocatable in instance_types:
             for zone in zones:
                 fixed = {**pool.labels, HOSTNAME_LABEL: name, **({ZONE: zone} if zone else {})}
-                fixed |= {k: given[k] for k in (INSTANCE_CPU_LABEL, INSTANCE_TYPE) if k in given}
-                labels = _choose_node_labels(pool, pod, _DEFAULT_LABELS | given) | fixed
+                fixed |= {
+                    k: type_labels[k]
+                    for k in (INSTANCE_CPU_LABEL, INSTANCE_TYPE)
+                    if k in type_labels
+                }
+                labels = _choose_node_labels(pool, pod, _DEFAULT_LABELS | type_labels) | fixed
                 if all(matches_requirement(each, labels) for each in pool.requirements):
                     meta = ObjectMeta(name, "", labels=FrozenMap(labels))
                     yield Node(
@@ -238,22 +250,23 @@ def _common_instance_types(
     ]
 
 
-def _choose_node_labels(pool: NodePool, pod: Pod, usual: dict[str, str]) -> dict[str, str]:
+def _choose_node_labels(pool: NodePool, pod: Pod, defaults: dict[str, str]) -> dict[str, str]:
     """Give each label that Karpenter can choose a value that suits both the pool and the pod."""
     wanted = [Requirement(key, "In", (value,)) for key, value in pod.spec.node_selector.items()]
     wanted += [
         e for term in (node_affinity_terms(pod.spec) or ())[:1] for e in term.match_expressions
     ]
-    free = [each.key for each in pool.requirements]
-    free += [each.key for each in wanted if each.key.startswith(_PROVIDER_LABELS)]
-    labels = dict(usual)
-    for key in dict.fromkeys(free):
+    choosable_keys = [each.key for each in pool.requirements]
+    choosable_keys += [each.key for each in wanted if each.key.startswith(_PROVIDER_LABELS)]
+    labels = dict(defaults)
+    for key in dict.fromkeys(choosable_keys):
         rules = [each for each in (*pool.requirements, *wanted) if each.key == key]
         named = [value for each in rules for value in each.values]
+        # The neighbours of a number satisfy the operators Gt and Lt.
         nearby = [
             str(int(value) + step) for value in named if value.isdecimal() for step in (1, -1)
         ]
-        values = filter(None, (usual.get(key), *named, *nearby, "any"))
+        values = filter(None, (defaults.get(key), *named, *nearby, "any"))
         if value := next(
             (v for v in values if all(matches_requirement(e, {key: v}) for e in rules)), None
         ):

@@ -215,6 +215,7 @@ def _load_pods(facts: PodIndex, nodes: Mapping[str, Node]) -> None:
 
 
 def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
+    """Add one Pod of the input to the index, recording what is assumed about its state."""
     if is_terminal(pod):
         return
     pod = with_effective_resources(pod)
@@ -277,11 +278,11 @@ def _top_level_owner(facts: PodIndex, pod: Pod) -> Owner:
         else Owner(reference.kind, meta.namespace, reference.name)
     )
     if owner.kind == "ReplicaSet" and owner in facts.workloads:
-        above = controller_of(facts.workloads[owner])
-        return owner if above is None else Owner(above.kind, meta.namespace, above.name)
-    hashed = f"-{meta.labels.get('pod-template-hash')}"
-    if owner.kind == "ReplicaSet" and owner.name.endswith(hashed):
-        return Owner("Deployment", meta.namespace, owner.name.removesuffix(hashed))
+        parent = controller_of(facts.workloads[owner])
+        return owner if parent is None else Owner(parent.kind, meta.namespace, parent.name)
+    hash_suffix = f"-{meta.labels.get('pod-template-hash')}"
+    if owner.kind == "ReplicaSet" and owner.name.endswith(hash_suffix):
+        return Owner("Deployment", meta.namespace, owner.name.removesuffix(hash_suffix))
     if owner.kind == "ReplicaSet":
         likely = Owner("Deployment", meta.namespace, owner.name.rpartition("-")[0])
         if likely in facts.workloads:
@@ -307,7 +308,7 @@ def _create_missing_pods(
     replicas: list[Pod] = []
     for workload in facts.creator.in_creation_order(workloads):
         obj = workload.template_of
-        owner, before = _as_owner(obj), len(facts.pods)
+        owner, pod_count = _as_owner(obj), len(facts.pods)
         if is_deleting(obj) or (owner.kind == "Job" and obj.metadata.uid):
             continue
         if owner.kind == "DaemonSet":
@@ -315,7 +316,7 @@ def _create_missing_pods(
         else:
             lacking = workload.active_replicas - len(facts.members.get(owner, ()))
             replicas += create_replicas(facts, owner, lacking)
-        if len(facts.pods) > before:
+        if len(facts.pods) > pod_count:
             facts.assume("pods missing from the input are created and scheduled first", str(owner))
     return daemons, replicas
 
@@ -350,8 +351,8 @@ def _record_assumptions(cluster: PlannedCluster) -> None:
             for _, v in enumerate_list_field(facts.pods[keys[0]].spec.rest, "volumes")
         ):
             facts.assume("ephemeral volumes can be provisioned on every node", str(owner))
-    for sentence, about in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
-        facts.assume(sentence, about)
+    for sentence, subject in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
+        facts.assume(sentence, subject)
     for plugin in custom_scheduler_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
             facts.assume(
@@ -398,7 +399,7 @@ def _non_pod_non_node_objects(manifests: Manifests, facts: PodIndex) -> tuple[An
     devices = simulation_dra_objects(manifests, ()) if has_known_devices(manifests) else []
     for kind in DRA_KINDS:
         facts.objects[kind][:] = [obj for obj in devices if obj.kind == kind]
-    for what, name in list_device_assumptions(manifests) if devices else ():
-        facts.assume(what, name)
-    apart = (Pod.kind, Node.kind, *DRA_KINDS)
-    return (*(obj for obj in manifests.objects if obj.kind not in apart), *devices)
+    for assumption, name in list_device_assumptions(manifests) if devices else ():
+        facts.assume(assumption, name)
+    excluded_kinds = (Pod.kind, Node.kind, *DRA_KINDS)
+    return (*(obj for obj in manifests.objects if obj.kind not in excluded_kinds), *devices)

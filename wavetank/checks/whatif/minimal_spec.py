@@ -61,16 +61,16 @@ def minimal_spec_of(pod: Pod, scheduler: str) -> PodSpec:
             c.name,
             c.image or DEFAULT_IMAGE,
             _build_resources(c.requests, c.limits),
-            () if at else ports,
+            () if index else ports,
         )
-        for at, c in enumerate(spec.containers)
+        for index, c in enumerate(spec.containers)
     )
     containers, totals = (
         containers or (Container("app", DEFAULT_IMAGE),),
         (effective_requests, effective_limits),
     )
     has_more = spec.init_containers or spec.overhead or spec.resources
-    if has_more and any(of(spec) != of(PodSpec(containers)) for of in totals):
+    if has_more and any(total_of(spec) != total_of(PodSpec(containers)) for total_of in totals):
         containers = _with_resource_totals(containers, spec)
     rest = {name: spec.rest[name] for name in RETAINED_SPEC_FIELDS if spec.rest.get(name)}
     if volumes := tuple(
@@ -136,9 +136,9 @@ def with_security_fields(lean_spec: PodSpec, spec: PodSpec, *, is_rejected: bool
     fields = {name: spec.rest[name] for name in SECURITY_FIELDS if name in spec.rest}
     volumes = (volume for _, volume in enumerate_list_field(spec.rest, "volumes"))
     if is_rejected and (
-        own := tuple(v for v in volumes if VOLUMES_WITH_DEPENDENCIES.isdisjoint(v))
+        standalone_volumes := tuple(v for v in volumes if VOLUMES_WITH_DEPENDENCIES.isdisjoint(v))
     ):
-        fields["volumes"] = own
+        fields["volumes"] = standalone_volumes
     return evolve(
         lean_spec,
         containers=tuple(map(restored, lean_spec.containers)),
@@ -152,15 +152,18 @@ def _with_resource_totals(
 ) -> tuple[Container, ...]:
     """Give the first container the totals. The others state 0, since quotas require a value."""
     requests = {**dict.fromkeys(effective_limits(spec), 0), **effective_requests(spec)}
-    limits = {name: max(most, requests[name]) for name, most in effective_limits(spec).items()}
+    limits = {name: max(limit, requests[name]) for name, limit in effective_limits(spec).items()}
     totals = _build_resources(requests, limits)
     zeros = _build_resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
-    return tuple(evolve(c, resources=zeros if at else totals) for at, c in enumerate(containers))
+    return tuple(
+        evolve(c, resources=zeros if index else totals) for index, c in enumerate(containers)
+    )
 
 
 def _build_resources(
     requests: Mapping[str, int], limits: Mapping[str, int]
 ) -> ResourceRequirements:
+    # A resource that cannot be overcommitted needs a limit equal to its request.
     exact = {name: n for name, n in requests.items() if not may_be_overcommitted(name)}
     return ResourceRequirements(FrozenMap(requests), FrozenMap({**limits, **exact}))
 
@@ -169,9 +172,10 @@ def pin_to_node(spec: PodSpec, node: str) -> PodSpec:
     """Restrict the spec to this node by node affinity. An empty name changes nothing."""
     if not node:
         return spec
-    here = (Requirement("metadata.name", "In", (node,)),)
+    name_match = (Requirement("metadata.name", "In", (node,)),)
     terms = (
-        evolve(t, match_fields=here) for t in node_affinity_terms(spec) or (NodeSelectorTerm(),)
+        evolve(t, match_fields=name_match)
+        for t in node_affinity_terms(spec) or (NodeSelectorTerm(),)
     )
     wanted = NodeAffinity(NodeSelector(tuple(terms)))
     return evolve(spec, affinity=evolve(spec.affinity or Affinity(), node_affinity=wanted))

@@ -44,29 +44,32 @@ def evaluate_any_node_loss(inquiry: WhatIfEvaluation, number: int) -> None:
     Raises ``BadInput`` if the cluster has fewer nodes.
     """
     nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
-    unsure = find_nodes_solver_cannot_model(inquiry.base)
-    nodes.sort(key=lambda info: info.name not in unsure)
+    unmodelled = find_nodes_solver_cannot_model(inquiry.base)
+    nodes.sort(key=lambda info: info.name not in unmodelled)
     if not 1 <= number <= len(nodes):
         raise BadInput(
             f"lose {number}: expected a number from 1 to {len(nodes):,}; the cluster has "
             f"{format_count(len(nodes), 'node')}"
         )
-    every = comb(len(nodes), number)
-    moves = every * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
+    case_count = comb(len(nodes), number)
+    moves = case_count * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
 
     def cases() -> Iterator[Sequence[str]]:
-        rest = combinations([info.name for info in nodes], number)
-        yield from islice(rest, CASES_BEFORE_SOLVER)
-        worst = (
+        remaining = combinations([info.name for info in nodes], number)
+        yield from islice(remaining, CASES_BEFORE_SOLVER)
+        infeasible = (
             find_infeasible_loss(inquiry, number)
-            if moves > MAX_MOVES_WITHOUT_SOLVER and every > CASES_BEFORE_SOLVER
+            if moves > MAX_MOVES_WITHOUT_SOLVER and case_count > CASES_BEFORE_SOLVER
             else None
         )
-        if worst:
-            yield worst
-        yield from takewhile(lambda names: worst != () or names[0] in unsure, rest)
+        if infeasible:
+            yield infeasible
+        # If the solver found no infeasible loss, plan only the cases that it cannot model.
+        yield from takewhile(lambda names: infeasible != () or names[0] in unmodelled, remaining)
 
-    _evaluate_loss_cases(inquiry, ((abbreviate_names(names), names) for names in cases()), every)
+    _evaluate_loss_cases(
+        inquiry, ((abbreviate_names(names), names) for names in cases()), case_count
+    )
 
 
 def evaluate_failure_domain_loss(inquiry: WhatIfEvaluation, label: str) -> None:
@@ -79,18 +82,18 @@ def evaluate_failure_domain_loss(inquiry: WhatIfEvaluation, label: str) -> None:
     domains: dict[str, list[str]] = defaultdict(list)
     for info in inquiry.base.snapshot.nodes:
         domains[next(filter(None, map(info.node.metadata.labels.get, keys)), "")].append(info.name)
-    if outside := domains.pop("", None):
-        inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *outside)
+    if unlabelled := domains.pop("", None):
+        inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *unlabelled)
     if not domains:
         raise BadInput(f"lose {label}: no node has the label {keys[0]}")
     largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))
     is_one_label = all(keys[0] in info.node.metadata.labels for info in inquiry.base.snapshot.nodes)
     if is_one_label and len(inquiry.base.facts.pods) > MAX_MOVES_WITHOUT_SOLVER:
-        worst = find_infeasible_loss(inquiry, keys[0])
-        largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
-        if worst == ():
-            unsure = find_nodes_solver_cannot_model(inquiry.base)
-            largest_first[1:] = [each for each in largest_first[1:] if unsure & set(each[1])]
+        infeasible = find_infeasible_loss(inquiry, keys[0])
+        largest_first.sort(key=lambda each: each[1][0] not in (infeasible or ()))
+        if infeasible == ():
+            unmodelled = find_nodes_solver_cannot_model(inquiry.base)
+            largest_first[1:] = [each for each in largest_first[1:] if unmodelled & set(each[1])]
     _evaluate_loss_cases(
         inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains)
     )
@@ -103,7 +106,7 @@ def _evaluate_loss_cases(
     base, answer = inquiry.base, inquiry.answer
     steps: dict[tuple[str, str], ScheduleStep] = {}
     outages: dict[Owner, None] = {}
-    skewed: list[Owner] = []
+    spread_blocked: list[Owner] = []
     for number, (description, names) in enumerate(cases, 1):
         event = partial(node_operations.lose_nodes, names)
         after = apply_to_fork(base, event)
@@ -128,18 +131,19 @@ def _evaluate_loss_cases(
                 ]
             return
         if number <= CASES_BEFORE_SOLVER:
-            skewed += _find_blocked_by_lost_nodes(base, after, names)
+            spread_blocked += _find_blocked_by_lost_nodes(base, after, names)
         steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
         outages.update(dict.fromkeys(after.outages))
-        of = f"{total:,}" if total < 10**12 else "at least 10^12"
-        answer.figures = f"{number:,} of {of} cases evaluated"
+        total_text = f"{total:,}" if total < 10**12 else "at least 10^12"
+        answer.figures = f"{number:,} of {total_text} cases evaluated"
         inquiry.tell(answer.figures)
+    # Each case can add a warning; keep the report short.
     del answer.warnings[3:]
-    if skewed:
+    if spread_blocked:
         answer.warnings.append(
             "Pending until the lost Node objects are deleted, because topology spread "
             "constraints still count them (set nodeTaintsPolicy: Honor to avoid this): "
-            f"{abbreviate_names(map(str, skewed))}"
+            f"{abbreviate_names(map(str, spread_blocked))}"
         )
     inquiry.conclude(list(steps.values()), outages)
     if total > 1:

@@ -99,9 +99,13 @@ def upgrade_wave(names: Sequence[str], surge: int, cluster: PlannedCluster) -> N
 def _finish_drained_nodes(
     cluster: PlannedCluster, names: Sequence[str], removed: Sequence[str]
 ) -> None:
-    left = set(names)
-    while empty := sorted(left - find_blocked_nodes(cluster)):
-        left.difference_update(empty)
+    """Delete each drained node that is in ``removed``, and uncordon the others.
+
+    Evictions are then retried, because the freed capacity may let further drains complete.
+    """
+    remaining = set(names)
+    while empty := sorted(remaining - find_blocked_nodes(cluster)):
+        remaining.difference_update(empty)
         for name in empty:
             if name in removed:
                 cluster.do(ScheduleStep("remove", name))

@@ -64,8 +64,8 @@ MAX_SCORED_NODES = 12
 def _placement_difficulty(pod: Pod) -> tuple[int, ...]:
     """Rank how hard a pod is to place: by node constraints, number of resources, CPU and memory."""
     spec, wanted = pod.spec, pod_requests(pod)
-    is_particular = bool(spec.node_selector or spec.affinity or any(pod_claim_keys(pod)))
-    return is_particular, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
+    is_constrained = bool(spec.node_selector or spec.affinity or any(pod_claim_keys(pod)))
+    return is_constrained, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
 
 
 POD_ORDERS: Mapping[str, Callable[[Pod], Any]] = {
@@ -89,6 +89,7 @@ class NodeAutoscaler(Protocol):
 class PlannedCluster:
     """The state of a plan. Pods are identified by key.
 
+    - ``facts``: the index of the input's pods, owners and budgets, shared by all forks.
     - ``snapshot``: the nodes and their pods.
     - ``pending``: the pods without a node.
     - ``steps``: the events so far.
@@ -97,10 +98,11 @@ class PlannedCluster:
     - ``outages``: the owners that have been without a ready pod.
     - ``replaced``: the pending pods that replace a running one.
     - ``rejected``: why admission rejects a replacement, regardless of quotas.
-    - ``quota_change``: the change of quota usage so far. A replacement is charged
-      when it is bound.
+    - ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
     - ``only``: the pods that events apply to, or None for all.
     - ``autoscaler``: what adds nodes, or None.
+    - ``order``: the key of :data:`POD_ORDERS` by which pending pods are scheduled.
+    - ``fresh``: the newly available nodes, which a search in a large cluster tries first.
     """
 
     def __init__(self, facts: PodIndex, snapshot: Snapshot) -> None:
@@ -122,7 +124,7 @@ class PlannedCluster:
         self._failed_on: dict[str, Nodes] = {}
         for info in snapshot.nodes:
             for pod in info.pods:
-                self._count(pod, 1)
+                self._update_ready_counts(pod, 1)
 
     def fork(self) -> Self:
         """Return an independent copy with an empty history."""
@@ -164,9 +166,9 @@ class PlannedCluster:
 
     def set_node(self, node: Node) -> None:
         """Update a Node object, keeping its pods."""
-        was = self.node(node.metadata.name)
+        old_info = self.node(node.metadata.name)
         self.snapshot = with_node(
-            self.snapshot, NodeInfo(node, was.pods, was.requested, was.counted)
+            self.snapshot, NodeInfo(node, old_info.pods, old_info.requested, old_info.counted)
         )
 
     def movable(self, name: str) -> list[Pod]:
@@ -199,7 +201,7 @@ class PlannedCluster:
         """Remove the pod from its node. With ``anew``, add a pending replacement."""
         key, node = key_of(pod), pod.spec.node_name
         self.snapshot = with_node(self.snapshot, without_pod(self.node(node), pod))
-        self._count(pod, -1)
+        self._update_ready_counts(pod, -1)
         if key in self.facts.owners and (usage := self.facts.creator.quotas.usage_of(pod)):
             self.quota_change.subtract(usage)
         if key in self.facts.written_off:
@@ -213,7 +215,7 @@ class PlannedCluster:
                 self.rejected[key] = rejection
             self.replaced.add(key)
 
-    def _count(self, pod: Pod, change: int) -> None:
+    def _update_ready_counts(self, pod: Pod, change: int) -> None:
         key = key_of(pod)
         owner = self.facts.owners.get(key)
         if owner is None or not pod.status.ready:
@@ -227,22 +229,23 @@ class PlannedCluster:
 
     def settle(self) -> None:
         """Schedule pending pods until no more fit. Pods that were already pending go first."""
-        size, owners = POD_ORDERS[self.order], self.facts.owners
+        order_key, owners = POD_ORDERS[self.order], self.facts.owners
         while self.pending:
-            before, last = len(self.steps), None
+            before, failed_shape = len(self.steps), None
             queue = sorted(
                 self.pending.items(),
                 key=lambda e: (
                     -e[1].spec.priority,
                     e[0] in self.replaced,
-                    size(e[1]),
+                    order_key(e[1]),
                     owners[e[0]],
                 ),
             )
             for key, pod in queue:
                 shape = pod.metadata.namespace, pod.metadata.labels, pod.spec
-                if shape != last and not self.held_back(pod):
-                    last = None if self._schedule(key, pod) else shape
+                # Skip a pod that equals the one that has just failed to schedule.
+                if shape != failed_shape and not self.held_back(pod):
+                    failed_shape = None if self._schedule(key, pod) else shape
             if len(self.steps) == before and not self.provision():
                 return
 
@@ -257,9 +260,9 @@ class PlannedCluster:
             return "it has scheduling gates"
         if key_of(pod) in self.replaced and (why := self._why_not_created(pod)):
             return copy_facts(f"it cannot be created: {why}", why)
-        first = self.waits_for(pod)
-        return first and attach_facts(
-            f"its StatefulSet waits for {first} to be ready (OrderedReady)",
+        predecessor = self.waits_for(pod)
+        return predecessor and attach_facts(
+            f"its StatefulSet waits for {predecessor} to be ready (OrderedReady)",
             FailureReason.ORDERED_READY,
         )
 
@@ -282,26 +285,30 @@ class PlannedCluster:
         workload = facts.workloads.get(owner) if owner.kind == "StatefulSet" else None
         if workload is None or workload.spec.pod_management_policy == "Parallel":
             return ""
-        before = (f"{owner.namespace}/{owner.name}-{number}" for number in range(ordinal_of(pod)))
-        return next((key for key in before if key in self.pending or key in facts.unwell), "")
+        predecessors = (
+            f"{owner.namespace}/{owner.name}-{number}" for number in range(ordinal_of(pod))
+        )
+        return next((key for key in predecessors if key in self.pending or key in facts.unwell), "")
 
     def _schedule(self, key: str, pod: Pod) -> bool:
-        profile, seen = self.facts.profile_of(pod), self.snapshot
+        profile, snapshot = self.facts.profile_of(pod), self.snapshot
         failed_on = self._failed_on.pop(key, None)
-        among, enough = self._sample()
-        if failed_on and all(row[0].is_local for row in run_pre_filter_plugins(profile, pod, seen)):
-            among = diff_nodes(failed_on, seen.nodes)[1]  # unchanged nodes would fail again
-            seen = evolve(seen, nodes=among)
+        among, enough = self._nodes_to_search()
+        if failed_on and all(
+            row[0].is_local for row in run_pre_filter_plugins(profile, pod, snapshot)
+        ):
+            among = diff_nodes(failed_on, snapshot.nodes)[1]  # unchanged nodes would fail again
+            snapshot = evolve(snapshot, nodes=among)
         decision = select_node(pod, self.snapshot, (), profile, among=among, enough=enough)
         self._next_node += decision.looked_at
-        node = decision.node or self._make_room(pod, seen)
+        node = decision.node or self._preempt_for(pod, snapshot)
         if node:
             self.bind(key, pod, node)
         elif all(profile.plugins[name].is_local for name in decision.plugins):
             self._failed_on[key] = self.snapshot.nodes
         return bool(node)
 
-    def _sample(self) -> tuple[Iterable[NodeInfo], int | None]:
+    def _nodes_to_search(self) -> tuple[Iterable[NodeInfo], int | None]:
         """Return the nodes in search order, and how many feasible ones suffice (None for all).
 
         In a large cluster some newly available nodes come first, then all nodes from where the last
@@ -317,7 +324,8 @@ class PlannedCluster:
             fresh, map(nodes.__getitem__, range(first - len(nodes), first))
         ), MAX_SCORED_NODES
 
-    def _make_room(self, pod: Pod, seen: Snapshot) -> str:
+    def _preempt_for(self, pod: Pod, seen: Snapshot) -> str:
+        """Preempt lower-priority pods for this pod. Return the freed node, or ""."""
         profile = self.facts.profile_of(pod)
         if not profile.preempts or pod.spec.priority <= self.facts.least_priority:
             return ""
@@ -352,7 +360,7 @@ class PlannedCluster:
                 self.snapshot, storage=bind_claim(self.snapshot.storage, claim, info.node)
             )
         del self.pending[key]
-        self._count(pod, 1)
+        self._update_ready_counts(pod, 1)
         if key in self.replaced and (usage := self.facts.creator.quotas.usage_of(pod)):
             self.quota_change.update(usage)
         self.steps.append(ScheduleStep("move" if key in self.replaced else "bind", node, key))

@@ -92,14 +92,20 @@ def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blo
 
     Their schedules contain only the final steps.
     """
-    held: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    pods_by_budgets: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for key, pod in after.refused.items():
         node = after.node(pod.spec.node_name).node
-        held[() if is_node_unreachable(node) else after.facts.guards[key]].append(key)
-    for budgets, keys in held.items():
+        pods_by_budgets[() if is_node_unreachable(node) else after.facts.guards[key]].append(key)
+    for budgets, keys in pods_by_budgets.items():
         yield _describe_blocked_drain(after, budgets, keys)
     waiting = find_newly_pending_pods(before, after).values()
-    reported = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
+    # A pending pod whose budget blocks the drain is part of that problem already.
+    reported = (
+        k
+        for keys in waiting
+        for k in keys
+        if after.facts.guards.get(k, ("",)) not in pods_by_budgets
+    )
     yield from describe_unschedulable(after, reported)
 
 
@@ -133,21 +139,21 @@ def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iter
     """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
     creation, quotas = facts.rejected[owner], facts.creator.quotas
     for rejection in creation.rejections:
-        stops = f"limits {owner} to {format_count(existing + rejection.admitted, 'replica')}"
+        limit_text = f"limits {owner} to {format_count(existing + rejection.admitted, 'replica')}"
         why, advice = rejection.message, _advice_for(rejection.message)
         if rejection.quota is None:
-            yield Blocker("admission", str(owner), f"admission control {stops}", why, advice)
+            yield Blocker("admission", str(owner), f"admission control {limit_text}", why, advice)
             continue
-        quota, about = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
+        quota, subject = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
         for name in rejection.exceeded[:1]:
-            each = rejection.usage[key_of(quota), name]
-            before = quotas.used(quota, name) - each * creation.admitted
+            per_pod = rejection.usage[key_of(quota), name]
+            before = quotas.used(quota, name) - per_pod * creation.admitted
             amounts = (
-                format_quota_amount(name, n) for n in (quotas.hard(quota)[name], before, each)
+                format_quota_amount(name, n) for n in (quotas.hard(quota)[name], before, per_pod)
             )
             why = "{}: limited to {}, used {}, requested per pod {}".format(name, *amounts)
             advice = "raise the quota"
-        yield Blocker("quota", about, f"{about} {stops}", why, advice)
+        yield Blocker("quota", subject, f"{subject} {limit_text}", why, advice)
 
 
 def _describe_blocked_drain(
@@ -161,8 +167,8 @@ def _describe_blocked_drain(
             "use kubectl drain --skip-wait-for-delete-timeout, or delete the Node (see whatif lose)"
         )
         return Blocker("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
-    about = f"PodDisruptionBudget {' and '.join(budgets)}"
-    ending: list[ScheduleStep] = []
+    subject = f"PodDisruptionBudget {' and '.join(budgets)}"
+    final_steps: list[ScheduleStep] = []
     if len(budgets) > 1:
         response = "HTTP 500, the pod has more than one PodDisruptionBudget"
         why = (
@@ -178,14 +184,14 @@ def _describe_blocked_drain(
         )
         response += f" and has {status.current_healthy}"
         pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
-        ending = [cluster.waiting(key) for key in pending[:1]]
-        why, advice = _explain_blocking_budget(cluster, budgets[0], keys[0], ending)
-    ending.append(ScheduleStep("refuse", nodes[0], keys[0], response))
+        final_steps = [cluster.waiting(key) for key in pending[:1]]
+        why, advice = _explain_blocking_budget(cluster, budgets[0], keys[0], final_steps)
+    final_steps.append(ScheduleStep("refuse", nodes[0], keys[0], response))
     how_long = (
         "until the Job finishes" if cluster.facts.owners[keys[0]].kind == "Job" else "indefinitely"
     )
-    title = f"the drain of {abbreviate_names(nodes)} is blocked {how_long} by {about}"
-    return Blocker("budget", about, title, why, advice, tuple(keys), tuple(ending))
+    title = f"the drain of {abbreviate_names(nodes)} is blocked {how_long} by {subject}"
+    return Blocker("budget", subject, title, why, advice, tuple(keys), tuple(final_steps))
 
 
 def _explain_blocking_budget(
@@ -217,15 +223,15 @@ def _explain_blocking_budget(
         return f"{rule} allows 0 disruptions while a pod is unschedulable", _advice_for(
             waiting[0].why
         )
-    unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
+    unready = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
     policy = (
         ""
         if cluster.refused[key].status.ready
         else ", or set unhealthyPodEvictionPolicy: AlwaysAllow"
     )
     which = (
-        f"are not ready: {abbreviate_names(unwell)}"
-        if unwell
+        f"are not ready: {abbreviate_names(unready)}"
+        if unready
         else "are missing or on unavailable nodes"
     )
     return f"{rule} allows 0 disruptions because some pods {which}", f"fix those pods first{policy}"
@@ -252,7 +258,7 @@ def find_warnings(
     verbs = ("evict", "vanish", "preempt")
     gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
     evicted = [(key, facts.pods[key]) for key, each in gone.items() if each.verb == "evict"]
-    found: dict[str, Iterable[str]] = {
+    subjects_by_warning: dict[str, Iterable[str]] = {
         "temporarily without a ready pod": map(str, outages),
         "preempted by higher-priority pods": (each.pod for each in steps if each.verb == "preempt"),
         "no controller recreates these pods": (k for k in gone if facts.owners[k].kind == Pod.kind),
@@ -287,8 +293,8 @@ def find_warnings(
             str(facts.owners[k]) for k in _find_delayed_pods(steps)
         ),
     }
-    for sentence, about in found.items():
-        if names := abbreviate_names(about):
+    for sentence, subject in subjects_by_warning.items():
+        if names := abbreviate_names(subject):
             yield f"{sentence}: {names}"
 
 
@@ -325,6 +331,7 @@ def _find_pods_on_cordoned_nodes(steps: Iterable[ScheduleStep]) -> Iterator[str]
 
 
 def _find_delayed_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
+    """Yield the evicted pods that were replaced only after a node was uncordoned or removed."""
     finished, evicted_at = 0, dict[str, int]()
     for step in steps:
         finished += step.verb in ("uncordon", "remove")

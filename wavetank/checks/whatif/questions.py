@@ -42,10 +42,10 @@ class WhatIfQuestion:
     replicas: str = ""
 
     def __str__(self) -> str:
-        said = (
+        options = (
             f"--{name} {getattr(self, name)}" for name in VERBS_BY_OPTION if getattr(self, name)
         )
-        return " ".join((self.verb, *self.words[:8], *["..."] * (len(self.words) > 8), *said))
+        return " ".join((self.verb, *self.words[:8], *["..."] * (len(self.words) > 8), *options))
 
 
 VERBS_BY_OPTION = {
@@ -132,9 +132,9 @@ def resolve_question(
     return partial(drains.evaluate_upgrade, names=names, size=size, surge=surge)
 
 
-def _parse_number(what: str, text: str, most: int) -> int:
-    if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > most:
-        raise BadInput(f"{what} {truncate_name(text)}: expected an integer from 0 to {most:,}")
+def _parse_number(label: str, text: str, maximum: int) -> int:
+    if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > maximum:
+        raise BadInput(f"{label} {truncate_name(text)}: expected an integer from 0 to {maximum:,}")
     return int(text)
 
 
@@ -190,6 +190,7 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
         for o in {**facts.replicas, **facts.members}
         if o.kind not in (*KINDS_WITHOUT_SCALE, "Pod")
     ]
+    # Rewrite "web 10" as "web=10".
     for word in re.sub(r" (-?[0-9]+)(?= |$)", r"=\1", " ".join(question.words)).split():
         target, _, replicas = word.partition("=")
         if not (replicas or question.replicas):
@@ -197,9 +198,9 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
                 f"scale {truncate_name(word)}: missing replica count; write, for example, "
                 f"{truncate_name(target)}=10"
             )
-        *before, name = target.split("/")
+        *qualifiers, name = target.split("/")
         parts = {
-            KIND_ABBREVIATIONS.get(each, each).lower().removesuffix(".apps") for each in before
+            KIND_ABBREVIATIONS.get(each, each).lower().removesuffix(".apps") for each in qualifiers
         }
         found = [
             each

@@ -131,7 +131,7 @@ class WhatIfResult:
 
 
 def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
-    """Join distinct names, as in ``a, b, c, d and 7 more``."""
+    """Join up to ``most`` distinct names, as in ``a, b, c, d and 7 more``."""
     distinct = list(dict.fromkeys(names))
     more = f" and {len(distinct) - most:,} more" if len(distinct) > most else ""
     return ", ".join(distinct[:most]) + more

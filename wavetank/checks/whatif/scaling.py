@@ -45,8 +45,8 @@ def evaluate_scale(inquiry: WhatIfEvaluation, wanted: Mapping[Owner, int]) -> No
     base.snapshot = with_pod_claims(base.snapshot, (*new, *retried), facts)
     # A scaled workload's pods that are already pending count as missing too.
     waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
-    going = set(map(key_of, surplus))
-    new = [pod for pod in (*waiting, *new) if key_of(pod) not in going]
+    surplus_keys = set(map(key_of, surplus))
+    new = [pod for pod in (*waiting, *new) if key_of(pod) not in surplus_keys]
     event = partial(_apply_scale, new, [pod for pod in surplus if pod not in waiting])
     after = inquiry.play(event)
     answer.figures = ", ".join(
@@ -54,10 +54,10 @@ def evaluate_scale(inquiry: WhatIfEvaluation, wanted: Mapping[Owner, int]) -> No
     )
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, ())
-    late = [pod for key, pod in after.pending.items() if key not in base.pending]
-    if late:
+    newly_pending = [pod for key, pod in after.pending.items() if key not in base.pending]
+    if newly_pending:
         check_placement_exists(inquiry, after)
-        inquiry.with_more_nodes(after, event, [_choose_node_to_copy(after, late)])
+        inquiry.with_more_nodes(after, event, [_choose_node_to_copy(after, newly_pending)])
 
 
 def _retry_quota_rejected_pods(cluster: PlannedCluster, scaled: Container[Owner]) -> list[Pod]:
@@ -81,8 +81,11 @@ def _apply_scale(new: Sequence[Pod], surplus: Sequence[Pod], cluster: PlannedClu
 
 
 def _scale_down_order(cluster: PlannedCluster, owner: Owner) -> list[Pod]:
-    every = (*cluster.pending.values(), *(p for info in cluster.snapshot.nodes for p in info.pods))
-    pods = [pod for pod in every if cluster.facts.owners[key_of(pod)] == owner]
+    all_pods = (
+        *cluster.pending.values(),
+        *(p for info in cluster.snapshot.nodes for p in info.pods),
+    )
+    pods = [pod for pod in all_pods if cluster.facts.owners[key_of(pod)] == owner]
     if owner.kind == "StatefulSet":
         return sorted(pods, key=ordinal_of, reverse=True)
     # A dump has no timestamp of its own, so use the latest time in it.
@@ -120,8 +123,8 @@ def _choose_node_to_copy(cluster: PlannedCluster, pods: Sequence[Pod]) -> str:
     for pod in {cluster.facts.owners[key_of(each)]: each for each in pods[:20]}.values():
         for info in nodes:
             empty = NodeInfo(node_operations.clone_node(info.node, f"{info.name}-new"))
-            profile, seen = cluster.facts.profile_of(pod), with_node(cluster.snapshot, empty)
-            if profile.refuses(pod, empty, seen) is None:
+            profile, snapshot = cluster.facts.profile_of(pod), with_node(cluster.snapshot, empty)
+            if profile.refuses(pod, empty, snapshot) is None:
                 return info.name
     return nodes[0].name
 
@@ -141,14 +144,14 @@ def evaluate_added_nodes(inquiry: WhatIfEvaluation, number: int | None, like: st
         """Return the number of nodes beyond which more do not help, and the pods still pending
         then.
         """
-        most = len(base.pending)
-        left = len(with_more(most).pending)
+        max_nodes = len(base.pending)
+        still_pending = len(with_more(max_nodes).pending)
         enough = (
-            find_minimum_working(lambda n: len(with_more(n).pending) <= left, most)
-            if left < most
+            find_minimum_working(lambda n: len(with_more(n).pending) <= still_pending, max_nodes)
+            if still_pending < max_nodes
             else 0
         )
-        return enough or 0, left
+        return enough or 0, still_pending
 
     added = needed()[0] if number is None else number
     after = with_more(added)
@@ -159,6 +162,6 @@ def evaluate_added_nodes(inquiry: WhatIfEvaluation, number: int | None, like: st
     answer.problems += describe_unschedulable(after, after.pending)
     inquiry.conclude(after.steps, ())
     if after.pending and number is not None:
-        enough, left = needed()
-        if not left:
+        enough, still_pending = needed()
+        if not still_pending:
             answer.remedies.append(f"{format_count(enough, 'node')} like {like}")

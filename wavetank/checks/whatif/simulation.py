@@ -67,21 +67,24 @@ class SimulatedCluster(PlannedCluster):
 
     def __init__(self, base: PlannedCluster, tell: Callable[[SimulatedCluster], None]) -> None:
         vars(self).update(vars(base.fork()))
-        self.tell, self._seeding = tell, InitialStateBuilder(base)
-        self.driver = EventDrivenStepper(self._seeding.config(), self._see)
+        self.tell, self._builder = tell, InitialStateBuilder(base)
+        self.driver = EventDrivenStepper(self._builder.config(), self._see)
         self.evictions = self._changes = 0
-        self._stands_for = FrozenMap[str, str]()  # replacement's key to the original's
-        self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
+        self._original_key = FrozenMap[str, str]()  # replacement's key to the original's
+        self._to_replace = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
         self._forbidden = FrozenMap[str, str]()  # by workload, why creation is rejected
-        self._touched: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to sync
-        self._unfit: tuple[Hashable, set[Hashable]] = None, set()  # revision, unschedulable shapes
+        self._pods_to_sync: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to sync
+        self._unschedulable: tuple[Hashable, set[Hashable]] = (
+            None,
+            set(),
+        )  # revision, unschedulable shapes
         self._preemptor = ""
         self._round()
 
     def fork(self) -> Self:
         other = super().fork()
-        other.driver, other._touched = self.driver.fork(other._see), dict(self._touched)
-        other._unfit = None, set()
+        other.driver, other._pods_to_sync = self.driver.fork(other._see), dict(self._pods_to_sync)
+        other._unschedulable = None, set()
         return other
 
     def plan(self) -> PlannedCluster:
@@ -117,12 +120,14 @@ class SimulatedCluster(PlannedCluster):
                     evolve(each, metadata=ObjectMeta(f"{name}-{number}", ""), spec=copy)
                 )
         for pod in info.pods:
-            self._make_daemon(pod, name)
+            self._create_daemon_pod(pod, name)
 
-    def _make_daemon(self, pod: Pod, bound_to: str = "") -> None:
-        was, spec = pod.metadata, pin_to_node(self._seeding.spec_of(pod), pod.spec.node_name)
+    def _create_daemon_pod(self, pod: Pod, bound_to: str = "") -> None:
+        original, spec = pod.metadata, pin_to_node(self._builder.spec_of(pod), pod.spec.node_name)
         owners = (daemon_set_reference("daemons"),)
-        meta = ObjectMeta(was.name, was.namespace, labels=was.labels, owner_references=owners)
+        meta = ObjectMeta(
+            original.name, original.namespace, labels=original.labels, owner_references=owners
+        )
         self.driver.apply(Pod(meta, evolve(spec, node_name=bound_to)))
 
     def evict(self) -> None:
@@ -146,61 +151,69 @@ class SimulatedCluster(PlannedCluster):
     def _round(self) -> None:
         driver = self.driver
         driver.work(KUBECTL)
-        self._kubelets()
+        self._run_kubelets()
         driver.work(RESOURCE_QUOTA_CONTROLLER.name)
-        makers = (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, JOB_CONTROLLER)
-        turns = [(each.name, str(key)) for each in makers for key in driver.queue(each.name)]
-        for name, key in sorted(turns, key=lambda turn: self._place(turn[1])):
+        pod_creators = (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, JOB_CONTROLLER)
+        work_items = [
+            (each.name, str(key)) for each in pod_creators for key in driver.queue(each.name)
+        ]
+        for name, key in sorted(work_items, key=lambda item: self._place(item[1])):
             if name == STATEFUL_SET_CONTROLLER.name or not any(
-                map(self.waits_for, self._missed(key))
+                map(self.waits_for, self._next_to_replace(key))
             ):
                 driver.work(name, [key])
         self._scheduler()
         driver.work(PV_CONTROLLER.name)
-        self._kubelets()
+        self._run_kubelets()
         driver.work(DISRUPTION_CONTROLLER.name)
 
-    def _missed(self, workload: str) -> Sequence[Pod]:
+    def _next_to_replace(self, workload: str) -> Sequence[Pod]:
         """Return the next pod that the workload has to replace, if any."""
-        return [self.pending[key] for key in self._vacant.get(workload, ())[:1]]
+        return [self.pending[key] for key in self._to_replace.get(workload, ())[:1]]
 
     def _place(self, workload: str) -> Any:
         """Return the sort key that makes workloads create their pods in the planned order."""
-        return [POD_ORDERS[self.order](pod) for pod in self._missed(workload)], workload
+        return [POD_ORDERS[self.order](pod) for pod in self._next_to_replace(workload)], workload
 
     def _scheduler(self) -> None:
         """Schedule by priority. Skip pods equal to one that has just been found unschedulable."""
         driver, name = self.driver, SCHEDULER.name
-        now = driver.plane.store.revision
-        if self._unfit[0] != now:
-            self._unfit = now, set()
+        revision = driver.plane.store.revision
+        if self._unschedulable[0] != revision:
+            self._unschedulable = revision, set()
         for key in map(str, sorted(driver.queue(name), key=self._rank)):
             pod, before = driver.plane.object(Pod.kind, key), driver.plane.processes[name].memory
             shape = pod and (pod.metadata.namespace, pod.metadata.labels, pod.spec)
-            if shape not in self._unfit[1] or key in before.nominated or key in before.assumed:
+            if (
+                shape not in self._unschedulable[1]
+                or key in before.nominated
+                or key in before.assumed
+            ):
                 driver.work(name, [key])
                 failed = driver.plane.processes[name].memory.failed.get(key)
                 if failed and failed != before.failed.get(key) and not failed.is_error:
-                    self._unfit[1].add(shape)
+                    self._unschedulable[1].add(shape)
 
     def _rank(self, key: Hashable) -> int:
         pod = self.driver.plane.object(Pod.kind, str(key))
         return 0 if pod is None else -pod.spec.priority
 
-    def _kubelets(self) -> None:
+    def _run_kubelets(self) -> None:
         """Sync the changed pods. Containers start and stop instantly."""
         driver = self.driver
-        while self._touched:
-            touched, self._touched = self._touched, {}
+        while self._pods_to_sync:
+            touched, self._pods_to_sync = self._pods_to_sync, {}
             for node, key in touched:
                 kubelet, pod = kubelet_process_name(node), driver.plane.object(Pod.kind, key)
-                first = self._stands_for.get(key, key)
-                is_unwell = first in self.facts.unwell and pod is not None and not is_deleting(pod)
-                never_starts = is_unwell and self.facts.pods[first].status.phase == "Pending"
+                original = self._original_key.get(key, key)
+                stays_unready = (
+                    original in self.facts.unwell and pod is not None and not is_deleting(pod)
+                )
+                never_starts = stays_unready and self.facts.pods[original].status.phase == "Pending"
                 if never_starts or key not in driver.queue(kubelet):
                     continue
                 driver.work(kubelet, [key])
-                if pod is None or is_unwell:
+                if pod is None or stays_unready:
                     continue
                 for each in () if is_deleting(pod) else pod.spec.init_containers:
                     if each.restart_policy != "Always" and driver.try_step(FinishContainer(key)):
@@ -212,10 +225,10 @@ class SimulatedCluster(PlannedCluster):
         if isinstance(seen, ApiEvent) and seen.kind == Pod.kind:
             self._changes += 1
             if seen.obj.spec.node_name:
-                self._touched[seen.obj.spec.node_name, seen.key] = None
-            self._write_down(seen)
+                self._pods_to_sync[seen.obj.spec.node_name, seen.key] = None
+            self._record_pod_event(seen)
         elif isinstance(seen, MakesRoom):
-            self._preemptor = self._stands_for.get(seen.pod, seen.pod)
+            self._preemptor = self._original_key.get(seen.pod, seen.pod)
         elif isinstance(seen, Answered) and not seen.response.ok:
             code, why = seen.response.code, seen.response.message
             if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
@@ -229,48 +242,52 @@ class SimulatedCluster(PlannedCluster):
 
         A LimitRange's defaults can also make a pod invalid (422).
         """
-        vacant = self._vacant.get(_controller_key(request.obj), ())
+        vacant = self._to_replace.get(_controller_key(request.obj), ())
         return code == 403 or (code == 422 and any(key in self.rejected for key in vacant))
 
-    def _write_down(self, seen: ApiEvent) -> None:
-        pod, key = seen.obj, self._stands_for.get(seen.key, seen.key)
+    def _record_pod_event(self, event: ApiEvent) -> None:
+        pod, key = event.obj, self._original_key.get(event.key, event.key)
         workload = _controller_key(pod)
-        if seen.verb == "created":
-            vacant = self._vacant.get(workload, ())
+        if event.verb == "created":
+            vacant = self._to_replace.get(workload, ())
             if pod.metadata.generate_name:
                 key = vacant[0]
-                self._stands_for = self._stands_for.set(seen.key, key)
-            left = tuple(each for each in vacant if each != key)
-            self._vacant = (
-                self._vacant.set(workload, left) if left else self._vacant.discard(workload)
+                self._original_key = self._original_key.set(event.key, key)
+            remaining = tuple(each for each in vacant if each != key)
+            self._to_replace = (
+                self._to_replace.set(workload, remaining)
+                if remaining
+                else self._to_replace.discard(workload)
             )
-        elif isinstance(seen.request, Bind):
+        elif isinstance(event.request, Bind):
             self.bind(key, self.pending[key], pod.spec.node_name)
             self.tell(self)
-        elif (seen.verb == "deleted" or is_deleting(pod)) and not is_deleting(seen.before):
-            self._leaves(seen, key)
+        elif (event.verb == "deleted" or is_deleting(pod)) and not is_deleting(event.before):
+            self._record_pod_removal(event, key)
         elif is_terminal(pod) and not is_deleting(pod) and not self.facts.stays(key):
             raise CannotRun(
-                f"{seen.by} marks the replacement of {key} as Failed: {pod.status.reason}"
+                f"{event.by} marks the replacement of {key} as Failed: {pod.status.reason}"
             )
-        if seen.verb == "deleted":
+        if event.verb == "deleted":
             self.refused.pop(key, None)
-            self._stands_for = self._stands_for.discard(seen.key)
-            if seen.by != KUBECTL and key in self.pending and self.facts.stays(key):
-                self._make_daemon(self.pending[key])
+            self._original_key = self._original_key.discard(event.key)
+            if event.by != KUBECTL and key in self.pending and self.facts.stays(key):
+                self._create_daemon_pod(self.pending[key])
 
-    def _leaves(self, seen: ApiEvent, key: str) -> None:
-        is_evicted, is_preempted = isinstance(seen.request, Evict), seen.by == SCHEDULER.name
+    def _record_pod_removal(self, event: ApiEvent, key: str) -> None:
+        is_evicted, is_preempted = isinstance(event.request, Evict), event.by == SCHEDULER.name
         if self.facts.stays(key) and not is_preempted:
             return
-        if not is_preempted and seen.by != KUBECTL:
-            raise CannotRun(f"{seen.by} deletes {key}")
-        pod = next(p for p in self.node(seen.obj.spec.node_name).pods if key_of(p) == key)
+        if not is_preempted and event.by != KUBECTL:
+            raise CannotRun(f"{event.by} deletes {key}")
+        pod = next(p for p in self.node(event.obj.spec.node_name).pods if key_of(p) == key)
         verb = "evict" if is_evicted else "preempt" if is_preempted else "vanish"
         self.take_away(pod, verb, self._preemptor * is_preempted, anew=self.is_managed(pod))
         if key in self.pending and not self.facts.stays(key):
-            workload = _controller_key(seen.obj)
-            self._vacant = self._vacant.set(workload, (*self._vacant.get(workload, ()), key))
+            workload = _controller_key(event.obj)
+            self._to_replace = self._to_replace.set(
+                workload, (*self._to_replace.get(workload, ()), key)
+            )
         self.evictions += is_evicted
         self.tell(self)
 
@@ -280,7 +297,7 @@ class SimulatedCluster(PlannedCluster):
 
     def held_back(self, pod: Pod) -> str:
         for workload, why in self._forbidden.items():
-            if key_of(pod) in self._vacant.get(workload, ()):
+            if key_of(pod) in self._to_replace.get(workload, ()):
                 return copy_facts(f"it cannot be created: {why}", why)
         return super().held_back(pod)
 

@@ -70,15 +70,15 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
         "planned_node_drain_completes" if after.refused else "workload_reaches_desired_ready_pods",
     )
     run = Run(model, after.driver.config, Checker.of(model, [lookup_invariant(model, name)]))
-    short = Run.resume(run)
+    short_run = Run.resume(run)
     for action in after.driver.actions:
         run.step(action)
     if not run.settle():
         answer.remarks.append(f"no trace saved: invariant {name} does not detect this problem")
         return
-    short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
-    if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:
-        run = short  # the user operations alone reproduce it
+    short_run.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
+    if [e.evidence for e in short_run.settle()] == [e.evidence for e in run.findings]:
+        run = short_run  # the user operations alone reproduce it
     answer.trace = build_trace(run, None, "whatif", None)
 
 
@@ -99,15 +99,22 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     """
     facts, storage = base.facts, base.snapshot.storage
     assert storage is not None
-    named = {problem.pods[0], *(each.pod for each in problem.schedule if each.pod in facts.owners)}
-    budgets = {budget for key in named for budget in facts.guards.get(key, ())}
-    named.update(key for key, own in facts.guards.items() if not budgets.isdisjoint(own))
-    members = {owner: facts.members[owner] for owner in sorted({facts.owners[k] for k in named})}
+    related_pods = {
+        problem.pods[0],
+        *(each.pod for each in problem.schedule if each.pod in facts.owners),
+    }
+    budgets = {budget for key in related_pods for budget in facts.guards.get(key, ())}
+    related_pods.update(key for key, own in facts.guards.items() if not budgets.isdisjoint(own))
+    members = {
+        owner: facts.members[owner] for owner in sorted({facts.owners[k] for k in related_pods})
+    }
     keys = {key for own in members.values() for key in own}
     moves = any(each.verb in ("move", "strand") for each in problem.schedule)
     cordoned = {each.node for each in problem.schedule}
-    thinned = (_keep_only_pods(info, keys) for info in base.snapshot.nodes)
-    nodes = {info.name: info for info in thinned if moves or info.pods or info.name in cordoned}
+    reduced_nodes = (_keep_only_pods(info, keys) for info in base.snapshot.nodes)
+    nodes = {
+        info.name: info for info in reduced_nodes if moves or info.pods or info.name in cordoned
+    }
     claims = {c: storage.claims[c] for key in sorted(keys) for c in pod_claim_keys(facts.pods[key])}
     volumes = {each.metadata.name: each for each in filter(None, map(storage.volume_of, claims))}
     wanted = {"PodDisruptionBudget": budgets, "CSINode": set(nodes if claims else ())}
@@ -119,7 +126,7 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     objects["LimitRange"] = [
         each for each in facts.objects["LimitRange"] if each.metadata.namespace in namespaces
     ]
-    found = PlannedCluster(
+    reduced = PlannedCluster(
         evolve(
             facts, members=members, objects=defaultdict(list, objects), unwell=facts.unwell & keys
         ),
@@ -129,8 +136,8 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
             storage=evolve(storage, claims=claims, volumes=volumes),
         ),
     )
-    found.pending = {key: pod for key, pod in base.pending.items() if key in keys}
-    return found
+    reduced.pending = {key: pod for key, pod in base.pending.items() if key in keys}
+    return reduced
 
 
 def _keep_only_pods(info: NodeInfo, keys: set[str]) -> NodeInfo:
@@ -142,8 +149,8 @@ def _keep_only_pods(info: NodeInfo, keys: set[str]) -> NodeInfo:
         info.node.status,
     )
     allocatable = {
-        name: max(0, has - info.requested.get(name, 0)) + reduced.requested.get(name, 0)
-        for name, has in status.allocatable.items()
+        name: max(0, capacity - info.requested.get(name, 0)) + reduced.requested.get(name, 0)
+        for name, capacity in status.allocatable.items()
     }
     status = evolve(status, allocatable=FrozenMap(allocatable), images=())
     return evolve(reduced, node=evolve(info.node, status=status))

@@ -68,8 +68,8 @@ def _instrument_and_compile(source: bytes, filename: str, thorough: bool) -> Com
     original = SourceFileLoader("module", filename).get_code("module")
     if sites and original is not None:
         probed = _group_code_objects(compile(tree, filename, "exec", dont_inherit=True))
-        for place, olds in _group_code_objects(original).items():
-            news = probed.get(place, [])
+        for identity, olds in _group_code_objects(original).items():
+            news = probed.get(identity, [])
             if len(olds) == len(news):
                 pairs += [(old, new) for old, new in zip(olds, news, strict=True) if old != new]
     return CompiledModule(pairs, sum(len(site[3]) for site in sites), marshal.dumps(sites))
@@ -104,8 +104,8 @@ def _cache_paths(filename: str, thorough: bool) -> Iterator[Path]:
     yield source.parent / "__pycache__" / f"{name}.probes"
     with suppress(RuntimeError):  # the user has no home directory
         home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-        place = sha256(os.fsencode(filename)).hexdigest()[:16]
-        yield home / "wavetank" / "conditions" / f"{name}.{place}.probes"
+        path_hash = sha256(os.fsencode(filename)).hexdigest()[:16]
+        yield home / "wavetank" / "conditions" / f"{name}.{path_hash}.probes"
 
 
 def _write_atomically(path: Path, contents: bytes) -> bool:

@@ -83,7 +83,7 @@ class _ProbeInserter:
         self.sites: list[ProbeSite] = []
         self._lines = source.splitlines()
         self._thorough = thorough
-        self._count = 0
+        self._goal_count = 0
         self._scope = ""
         self._in_function = self._in_f_string = self._returns_bool = False
         self._visitors = {
@@ -123,41 +123,45 @@ class _ProbeInserter:
         code = (line.partition(b"  # ")[0].strip() for line in lines)
         return b" ".join(line for line in code if line[:1] != b"#").decode(errors="replace")
 
-    def _site(self, node: Any, outcomes: tuple[str, ...], text: str = "") -> int:
+    def _add_site(self, node: Any, outcomes: tuple[str, ...], text: str = "") -> int:
         """Add one goal for each outcome, and return the number of the first."""
         self.sites.append((node.lineno, self._scope, text or self._text(node), outcomes))
-        self._count += len(outcomes)
-        return self._count - len(outcomes)
+        self._goal_count += len(outcomes)
+        return self._goal_count - len(outcomes)
 
     # Scopes
 
-    def _body(self, node: Any, name: str, in_function: bool, returns_bool: bool = False) -> None:
+    def _transform_definition(
+        self, node: Any, name: str, in_function: bool, returns_bool: bool = False
+    ) -> None:
         """Transform a definition, and add an entry probe to a function that has goals."""
         self.children(node, skip="body")
         outer = self._scope, self._in_function, self._returns_bool
         if not (self._in_function and isinstance(node, ast.Lambda)):
             self._scope = f"{self._scope}.{name}".lstrip(".")
         self._in_function, self._returns_bool = in_function, returns_bool
-        before = self._count
+        before = self._goal_count
         body = node.body
         node.body = list(map(self.visit, body)) if isinstance(body, list) else self.visit(body)
-        if isinstance(node, ast.FunctionDef) and self._count > before:
+        if isinstance(node, ast.FunctionDef) and self._goal_count > before:
             start = 0 if ast.get_docstring(node, clean=False) is None else 1
             first = node.body[min(start, len(body) - 1)]
-            probe = _build_goal_probe(self._site(node, (ENTERED_OUTCOME,), f"def {name}"), first)
+            probe = _build_goal_probe(
+                self._add_site(node, (ENTERED_OUTCOME,), f"def {name}"), first
+            )
             node.body.insert(start, _copy_location(ast.Expr(probe), first))
         self._scope, self._in_function, self._returns_bool = outer
 
     def _visit_functiondef(self, node: ast.FunctionDef) -> ast.AST:
-        self._body(node, node.name, True, getattr(node.returns, "id", "") == "bool")
+        self._transform_definition(node, node.name, True, getattr(node.returns, "id", "") == "bool")
         return node
 
     def _visit_lambda(self, node: ast.Lambda) -> ast.AST:
-        self._body(node, "<lambda>", True)
+        self._transform_definition(node, "<lambda>", True)
         return node
 
     def _visit_classdef(self, node: ast.ClassDef) -> ast.AST:
-        self._body(node, node.name, False)
+        self._transform_definition(node, node.name, False)
         return node
 
     def _visit_joinedstr(self, node: ast.JoinedStr) -> ast.AST:
@@ -169,66 +173,66 @@ class _ProbeInserter:
     # Conditions
 
     def _visit_if(self, node: ast.If | ast.While | ast.IfExp) -> ast.AST:
-        node.test = self._condition(node.test)
+        node.test = self._probe_condition(node.test)
         return self.children(node, skip="test")
 
     _visit_while = _visit_ifexp = _visit_if
 
     def _visit_match_case(self, node: ast.match_case) -> ast.AST:
-        node.guard = node.guard and self._condition(node.guard)
+        node.guard = node.guard and self._probe_condition(node.guard)
         return self.children(node, skip="guard")
 
     def _visit_return(self, node: ast.Return) -> ast.AST:
         if self._returns_bool and isinstance(node.value, ast.BoolOp):
-            node.value = self._condition(node.value, keep_value=True)
+            node.value = self._probe_condition(node.value, keep_value=True)
             return node
         return self.children(node)
 
     def _visit_compare(self, node: ast.Compare) -> ast.AST:
-        return self._condition(node)
+        return self._probe_condition(node)
 
     def _visit_unaryop(self, node: ast.UnaryOp) -> ast.AST:
-        return self._condition(node) if syntax.is_negation(node) else self.children(node)
+        return self._probe_condition(node) if syntax.is_negation(node) else self.children(node)
 
     def _visit_boolop(self, node: ast.BoolOp) -> ast.AST:
         if isinstance(node.op, ast.And) or any(map(syntax.is_boolean, node.values)):
-            return self._condition(node, keep_value=True)
+            return self._probe_condition(node, keep_value=True)
         *candidates, default = node.values  # in ``x or default``, the default is no condition
         node.values = [
-            *(self._condition(x, keep_value=True) for x in candidates),
+            *(self._probe_condition(x, keep_value=True) for x in candidates),
             self.visit(default),
         ]
         return node
 
-    def _condition(
+    def _probe_condition(
         self, node: ast.expr, checks: MaskingChecks = (), keep_value: bool = False
     ) -> ast.expr:
         """Probe each atomic condition. Without ``keep_value``, only the truth value is kept."""
         if isinstance(node, ast.Constant):
             return node
         if isinstance(node, ast.UnaryOp) and syntax.is_negation(node):
-            node.operand = self._condition(node.operand, checks)
+            node.operand = self._probe_condition(node.operand, checks)
             return node
         if isinstance(node, ast.BoolOp):
             for index, operand in enumerate(node.values):
-                later = self._unmasked(node, index) if self._thorough else ()
-                node.values[index] = self._condition(operand, later + checks, keep_value)
+                later = self._masking_checks(node, index) if self._thorough else ()
+                node.values[index] = self._probe_condition(operand, later + checks, keep_value)
             return node
         if not isinstance(node, ast.Compare):
-            goal = self._site(node, BOOLEAN_OUTCOMES)
+            goal = self._add_site(node, BOOLEAN_OUTCOMES)
             value = self.visit(node)
             if keep_value:
                 return _build_probe_call("value", goal, node, value, *checks)
         elif len(node.ops) > 1 and all(map(syntax.is_safe_to_reevaluate, node.comparators[:-1])):
-            return self._condition(_split_chained_comparison(node), checks)
+            return self._probe_condition(_split_chained_comparison(node), checks)
         else:
             text = ast.unparse(node) if hasattr(node, "from_chain") else self._text(node)
-            goal = self._site(node, BOOLEAN_OUTCOMES, text)
-            value = self._comparison(node, text)
+            goal = self._add_site(node, BOOLEAN_OUTCOMES, text)
+            value = self._probe_comparison(node, text)
         false = _copy_location(ast.UnaryOp(_NOT, _build_goal_probe(goal + 1, node, checks)), node)
         return _copy_location(ast.IfExp(value, _build_goal_probe(goal, node, checks), false), node)
 
-    def _unmasked(self, node: ast.BoolOp, index: int) -> MaskingChecks:
+    def _masking_checks(self, node: ast.BoolOp, index: int) -> MaskingChecks:
         """Return a check that the operands after ``index`` leave the outcome to that operand."""
         later = [x for x in node.values[index + 1 :] if not isinstance(x, ast.Constant)]
         later = deepcopy(syntax.side_effect_free_operands(later))
@@ -248,12 +252,12 @@ class _ProbeInserter:
 
     # Boundaries
 
-    def _comparison(self, node: ast.Compare, text: str) -> ast.expr:
+    def _probe_comparison(self, node: ast.Compare, text: str) -> ast.expr:
         left, right = node.left, node.comparators[0]
         name = _ORDERING_OPERATORS.get(type(node.ops[0]))
         if name is None or len(node.ops) > 1 or syntax.is_set(left) or syntax.is_set(right):
             return self.children(node)
-        goal = self._site(node, BOUNDARY_OUTCOMES, text)
+        goal = self._add_site(node, BOUNDARY_OUTCOMES, text)
         return _build_probe_call(name, goal, node, self.visit(left), self.visit(right))
 
     def _visit_call(self, node: ast.Call) -> ast.AST:
@@ -261,33 +265,35 @@ class _ProbeInserter:
         if node.keywords or any(isinstance(each, ast.Starred) for each in arguments):
             return self.children(node)
         if name in ("min", "max") and len(arguments) == 2:
-            goal = self._site(node, MIN_MAX_OUTCOMES)
+            goal = self._add_site(node, MIN_MAX_OUTCOMES)
             return _build_probe_call("winner", goal, node, node.func, *map(self.visit, arguments))
         if name in ("any", "all") and arguments and isinstance(arguments[0], ast.GeneratorExp):
             generator = self.children(arguments[0], skip="elt")
-            generator.elt = self._condition(generator.elt)
+            generator.elt = self._probe_condition(generator.elt)
             return node
         return self.children(node)
 
     # Collections
 
     def _visit_for(self, node: ast.For) -> ast.AST:
-        node.iter = self._collection(node.iter)
+        node.iter = self._probe_collection(node.iter)
         return self.children(node, skip="iter")
 
     def _visit_comprehension(self, node: ast.comprehension) -> ast.AST:
-        node.iter = self._collection(node.iter)
-        node.ifs = [self._condition(each) for each in node.ifs]
+        node.iter = self._probe_collection(node.iter)
+        node.ifs = [self._probe_condition(each) for each in node.ifs]
         return node
 
-    def _collection(self, node: ast.expr) -> Any:
+    def _probe_collection(self, node: ast.expr) -> Any:
         wraps = syntax.called_name(node) in ("enumerate", "reversed", "zip")
         if wraps and isinstance(node, ast.Call) and node.args:
-            node.args = [self._collection(node.args[0]), *map(self.visit, node.args[1:])]
+            node.args = [self._probe_collection(node.args[0]), *map(self.visit, node.args[1:])]
             return node
         if not syntax.may_vary_in_size(node):
             return self.visit(node)
-        return _build_probe_call("size", self._site(node, SIZE_OUTCOMES), node, self.visit(node))
+        return _build_probe_call(
+            "size", self._add_site(node, SIZE_OUTCOMES), node, self.visit(node)
+        )
 
 
 def _split_chained_comparison(node: ast.Compare) -> ast.expr:

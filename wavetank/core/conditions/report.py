@@ -115,15 +115,16 @@ def _group_into_gaps(
 ) -> tuple[CoverageGap, ...]:
     """Group goals by expression, or by the outermost function that was never entered."""
     entries = {(g.file, g.function): g for g in unreached if g.outcome == ENTERED_OUTCOME}
-    skipped = {place: goal for place, goal in entries.items() if place not in entered}
+    never_entered = {place: goal for place, goal in entries.items() if place not in entered}
     groups: dict[tuple[str, str, int, str, str], list[str]] = {}
     for goal in unreached:
         places = ((goal.file, scope) for scope in _enclosing_scopes(goal.function))
-        head = next((skipped[place] for place in places if place in skipped), goal)
-        where = (head.component, head.file, head.line, head.function, head.text)
-        groups.setdefault(where, []).append(head.outcome)
+        head = next((never_entered[place] for place in places if place in never_entered), goal)
+        location = (head.component, head.file, head.line, head.function, head.text)
+        groups.setdefault(location, []).append(head.outcome)
     gaps = (
-        CoverageGap(*where, tuple(dict.fromkeys(each)), len(each)) for where, each in groups.items()
+        CoverageGap(*location, tuple(dict.fromkeys(each)), len(each))
+        for location, each in groups.items()
     )
     return tuple(sorted(gaps, key=lambda gap: (gap.file, gap.line)))
 

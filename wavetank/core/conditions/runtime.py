@@ -55,6 +55,7 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
 
     def value(goal: int, operand: Any, *checks: FunctionType) -> Any:
         if not operand:
+            # The goal for false follows the goal for true.
             goal += 1
         if not seen[goal]:
             decide(goal, *checks) if checks else hit(goal)
@@ -62,6 +63,7 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
 
     def lt(goal: int, left: Any, right: Any) -> Any:
         result = left < right
+        # In all four comparisons, the offsets 0, 1 and 2 mean below, at and above.
         goal += 0 if result else 1 if left == right else 2
         if not seen[goal]:
             hit(goal)
@@ -101,6 +103,7 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
         except (TypeError, OverflowError):
             log.unsized.add(offset + goal)
             return members
+        # The offsets 0, 1 and 2 mean none, one and several.
         goal += length if length < 2 else 2
         if not seen[goal]:
             hit(goal)

@@ -42,7 +42,7 @@ def is_user_defect(defect: Defect) -> bool:
 
 
 def register_defect(defect: Defect, place: str) -> None:
-    """Register a user-defined defect.
+    """Register a user-defined defect that was added at the source location ``place``.
 
     Raises ``ValueError`` if its id or name is invalid or taken, or if it cannot be injected.
     """
@@ -50,7 +50,7 @@ def register_defect(defect: Defect, place: str) -> None:
         raise ValueError(f"invalid defect id {defect.id!r}: expected letters and digits, like 'X1'")
     others = (
         *_builtin_defects(),
-        *(d for d, at in _user_defects.values() if (d.id, at) != (defect.id, place)),
+        *(d for d, source in _user_defects.values() if (d.id, source) != (defect.id, place)),
     )
     for other in others:
         if {defect.id.lower(), defect.name.lower()} & {other.id.lower(), other.name.lower()}:
@@ -94,9 +94,10 @@ def defect_named(name: str) -> Defect:
         known[defect.id.lower()] = known[defect.name.lower()] = defect
     found = known.get(name.lower())
     if found is None:
-        words = [word for each in all_defects() for word in (each.id, each.name)]
+        candidates = [word for each in all_defects() for word in (each.id, each.name)]
         raise BadInput(
-            f"unknown defect {truncate_name(name)!r}{did_you_mean(name, words)}; run `wavetank "
+            f"unknown defect "
+            f"{truncate_name(name)!r}{did_you_mean(name, candidates)}; run `wavetank "
             "defects` to list them"
         )
     return found
@@ -180,6 +181,8 @@ def put_back(defect: Defect | None) -> Iterator[None]:
                 continue
             for name, value in list(vars(module).items()):
                 for original, by in pairs:
+                    # The replacement's own module keeps an imported original, so that it can call
+                    # it.
                     wraps_it = module.__name__ == getattr(by, "__module__", "")
                     if value is original and (not wraps_it or by.__module__ == value.__module__):
                         swapped.append((module, name, original))

@@ -1,8 +1,9 @@
-"""Whether real binaries show each anomaly.
+"""Whether real binaries show each anomaly (a known misbehaviour of Kubernetes or etcd).
 
-``confirmations.csv`` has one row for each anomaly and release, as in ``B9,confirmed,1.34.3``.
-The verdicts are those of ``wavetank confirm``, except that ``benchmarks/real_defects`` shows B17,
-and ``wavetank live`` the anomalies of Raft and etcd, whose releases are etcd's.
+``confirmations.csv`` has one row for each anomaly and release, as in ``B9,confirmed,1.34.3``. The
+first column is the ID that ``wavetank defects`` lists. The verdicts are those of ``wavetank
+confirm``, except that ``benchmarks/real_defects`` shows B17, and ``wavetank live`` the anomalies of
+Raft and etcd, whose releases are etcd's.
 """
 
 from __future__ import annotations

@@ -10,14 +10,17 @@ from types import FunctionType
 
 from wavetank.core.support.deprecation import aliases
 
-_VARIABLES = {"world": "state", "layer": "model", "wish": "operation", "told": "reported"}
+_RENAMED_VARIABLES = {"world": "state", "layer": "model", "wish": "operation", "told": "reported"}
 """The local variables and parameters that were renamed throughout the model."""
 
 _NAME = re.compile(r"(?<![\w.\"'])[A-Za-z_]\w*")
 _OWN_VARIABLE = re.compile(r"(\w+) :?= |\b(?:for|as|def|import|lambda) ([\w, ]+?)(?: in |[(:\n]|$)")
+"""Matches the names that code binds: by assignment, for, as, def, import or lambda."""
 
 
-def present_text(old: str, new: str, function: FunctionType, source: str) -> tuple[str, str]:
+def translate_edit_to_current_names(
+    old: str, new: str, function: FunctionType, source: str
+) -> tuple[str, str]:
     """Return the two texts of an edit of ``function``, with the names that its ``source`` has now.
 
     Text that needs no translation, or that none makes valid, is returned as it is.
@@ -25,10 +28,14 @@ def present_text(old: str, new: str, function: FunctionType, source: str) -> tup
     known = {*function.__globals__, *vars(builtins), *_NAME.findall(source)}
     own = {name for found in _OWN_VARIABLE.findall(new) for name in _NAME.findall(" ".join(found))}
     unknown = {*_NAME.findall(new)} - known - (own - {*_NAME.findall(old)})
-    renamed = {name: _present_name(name, function) for name in unknown}
+    renamed = {name: _current_name(name, function) for name in unknown}
     quoted = old
+    # Count only the matches that do not begin or end inside a word.
     is_quoted = len(re.findall(rf"(?<!\w(?=\w)){re.escape(old)}(?!(?<=\w)\w)", source)) == 1
-    if not is_quoted and len(found := list(re.finditer(_pattern(old), source))) == 1:
+    if (
+        not is_quoted
+        and len(found := list(re.finditer(_rename_tolerant_pattern(old), source))) == 1
+    ):
         quoted = found[0][0]
         renamed |= zip(re.findall(r"\w+", old), re.findall(r"\w+", quoted), strict=True)
     translated = _NAME.sub(lambda name: renamed.get(name[0], name[0]), new)
@@ -42,14 +49,14 @@ def present_text(old: str, new: str, function: FunctionType, source: str) -> tup
 @cache
 def _renames() -> dict[str, list[tuple[str, str]]]:
     """Return the present module and name of everything that once had a name."""
-    renames = {former: [("", present)] for former, present in _VARIABLES.items()}
+    renames = {former: [("", present)] for former, present in _RENAMED_VARIABLES.items()}
     for former, present in aliases().items():
         module, _, name = present.partition(":")
         renames.setdefault(former.partition(":")[2], []).append((module, name))
     return renames
 
 
-def _present_name(name: str, function: FunctionType) -> str:
+def _current_name(name: str, function: FunctionType) -> str:
     """Return the variable or global of the function that was once called ``name``, or ``name``."""
     found: list[str] = []
     for module, present in _renames().get(name, ()):
@@ -63,7 +70,7 @@ def _present_name(name: str, function: FunctionType) -> str:
     return found[0] if found else name
 
 
-def _pattern(text: str) -> str:
+def _rename_tolerant_pattern(text: str) -> str:
     """Return a pattern for the text under any present names, and with any line breaks."""
     body = text.strip()
     tokens = re.findall(r"\w+|\S", re.sub(r",(?=\s*[)\]}])", "", body))

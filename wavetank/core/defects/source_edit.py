@@ -15,7 +15,7 @@ from functools import reduce
 from importlib import import_module
 from types import CodeType, FunctionType
 
-from wavetank.core.defects.former_text import present_text
+from wavetank.core.defects.former_text import translate_edit_to_current_names
 from wavetank.model.values import frozen
 
 
@@ -43,7 +43,7 @@ def compile_edited_functions(edits: Iterable[SourceEdit]) -> dict[FunctionType, 
     for edit in edits:
         function = _resolve_edited_function(edit)
         source = sources.get(function) or inspect.getsource(function)
-        old, new = present_text(edit.old, edit.new, function, source)
+        old, new = translate_edit_to_current_names(edit.old, edit.new, function, source)
         if (count := source.count(old)) != 1:
             raise LookupError(
                 f"{edit.module}.{edit.function} contains {edit.old!r} {count} times; update the "

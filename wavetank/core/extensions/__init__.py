@@ -1,12 +1,12 @@
 """Loads extensions: the user's own invariants, faults, controllers and models.
 
-A file or module is imported by name (``--with``; in pytest ``--tank-invariants``) or found through
+A file or module is imported by name (``--with``, or the pytest plugin's options) or found through
 the entry point group ``wavetank.invariants``. Its invariants register themselves on import, and
-``wavetank`` is its API. A trace recognizes a file by its path, its name or its content, however
-it is spelled on the command line.
+``wavetank`` is its API. A trace recognizes a file by its path, its name or its content, however it
+is spelled on the command line.
 
-The modules of this package validate extensions. ``wavetank.own`` registers them; it is outside
-because it needs the defects and the views, which are in a higher package.
+The modules of this package validate extensions. ``wavetank.core.registration`` registers them; it
+is outside because it needs the defects and the views, which this package may not import.
 """
 
 from __future__ import annotations
@@ -104,12 +104,12 @@ class Extension:
 _loaded: list[Extension] = []
 
 
-def _may_list_extensions(place: str) -> bool:
+def _may_list_extensions(path_entry: str) -> bool:
     """Return whether a package in this ``sys.path`` entry may list an extension.
 
     This avoids ``importlib.metadata``, whose scan takes a tenth of the time of a short command.
     """
-    folder = Path(place)
+    folder = Path(path_entry)
     if folder.is_file() or folder.suffix == ".egg":
         return True
     files = folder.glob("*-info/entry_points.txt")
@@ -215,12 +215,12 @@ def extensions_needed_by(
     model_name: str, invariant: Invariant, actions: Iterable[Action]
 ) -> tuple[Extension, ...]:
     """Return the extensions that are needed to replay a counterexample."""
-    own = (
+    uses_user_code = (
         not invariant.check.__module__.startswith("wavetank.invariants.")
         or any(not type(action).__module__.startswith("wavetank.model.") for action in actions)
         or has_user_extensions(model_name)
     )
-    if not own:
+    if not uses_user_code:
         return ()
     module = sys.modules.get(invariant.check.__module__)
     file = getattr(module, "__file__", None)
@@ -257,11 +257,11 @@ def _build_import_error(name: str, error: BaseException) -> BadInput:
         return BadInput(f"{error.filename}:{error.lineno}: cannot be imported: {error.msg}")
     if isinstance(error, NoProgram):
         return BadInput(str(error))
-    at = error_location(error.__traceback__) or name
+    location = error_location(error.__traceback__) or name
     if isinstance(error, ImportError) and (error.name or "").split(".")[0] in FORMER_TOP_LEVEL:
-        return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank")
+        return BadInput(f"{location}: {error}; if it means wavetank's, import it from wavetank")
     kind = "" if isinstance(error, TypeError | ValueError) else f"{type(error).__name__}: "
-    return BadInput(f"{at}: cannot be imported: {kind}{error}")
+    return BadInput(f"{location}: cannot be imported: {kind}{error}")
 
 
 _module_names: dict[Path, str] = {}
@@ -352,9 +352,9 @@ def _lookup_declared_invariant(model: Model[Any], name: str) -> Invariant:
         return known[present_name(name)]
     if name not in known:
         elsewhere = [
-            state
-            for state in huntable_model_names()
-            if state != model.name and has_invariant(state, name)
+            other_model
+            for other_model in huntable_model_names()
+            if other_model != model.name and has_invariant(other_model, name)
         ]
         if elsewhere:
             *others, last = elsewhere
@@ -372,6 +372,6 @@ def _lookup_declared_invariant(model: Model[Any], name: str) -> Invariant:
 
 
 def has_invariant(model_name: str, name: str) -> bool:
-    """Return whether the model named ``model_name`` has an invariant of this name."""
+    """Return whether the model ``model_name`` has an invariant of this name."""
     model = model_named(model_name)
     return name in (*refinement_names(model), *(inv.name for inv in invariants_for(model, None)))

@@ -42,10 +42,10 @@ def check_rule_contract(
     """
     _check_weight_and_name(row)
     state = model.start(model.config())
-    before: tuple[Any, ...] = ()
+    previous_domains: tuple[Any, ...] = ()
     for _ in range(MAX_STATES_TRIED):
         domains = tried("domains(state)", partial(_rule_domains, row, state))
-        _check_domains(row, domains, before)
+        _check_domains(row, domains, previous_domains)
         enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, state))
         _check_enabled_actions(row, state, domains, enabled, tried)
         after = state
@@ -53,7 +53,7 @@ def check_rule_contract(
             after = _check_step(model, state, action, tried)
         if after is state:
             return
-        state, before = after, domains
+        state, previous_domains = after, domains
 
 
 def _rule_domains(row: Row[Any], state: Any) -> tuple[Any, ...]:
@@ -81,7 +81,9 @@ def _check_weight_and_name(row: Row[Any]) -> None:
         )
 
 
-def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, ...]) -> None:
+def _check_domains(
+    row: Row[Any], domains: tuple[Any, ...], previous_domains: tuple[Any, ...]
+) -> None:
     names = [each.name for each in attrs.fields(row.action)]  # type: ignore[arg-type]
     for name, values in zip(names, domains, strict=True):
         if not isinstance(values, Sequence) or isinstance(values, str):
@@ -89,7 +91,7 @@ def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, .
                 f"the domain of {name} must be a tuple or a range, so that an index selects the "
                 f"same value in every run; found type {type(values).__name__}"
             )
-    for name, old, new in zip(names, before, domains, strict=False):
+    for name, old, new in zip(names, previous_domains, domains, strict=False):
         if tuple(new[: len(old)]) != tuple(old):
             raise ContractViolation(
                 f"the domain of {name} changed from {tuple(old)!r:.60} to {tuple(new)!r:.60} in "
@@ -147,24 +149,27 @@ def _check_step(
     call_user_code: Callable[[str, Callable[[], Any]], Any],
 ) -> Any:
     """Return the state after ``action``, checking that the step is pure and deterministic."""
-    what = f"step(state, {action})"
+    description = f"step(state, {action})"
     digest_before = call_user_code("hashing the state", partial(_frozen_digest, state))
     digests = []
     for _ in range(2):
         after = state
-        for transition in _checked_transitions(model, state, action, call_user_code, what):
+        for transition in _checked_transitions(model, state, action, call_user_code, description):
             after = transition.state
         if type(after) is not type(state):
             raise ContractViolation(
-                f"{what} returns a state of type {type(after).__name__}; expected "
+                f"{description} returns a state of type {type(after).__name__}; expected "
                 f"{type(state).__name__}"
             )
-        digests.append(call_user_code(what, partial(_frozen_digest, after)))
+        digests.append(call_user_code(description, partial(_frozen_digest, after)))
     if digest(state) != digest_before:
-        raise ContractViolation(f"{what} mutates its input state; return a new state instead")
+        raise ContractViolation(
+            f"{description} mutates its input state; return a new state instead"
+        )
     if digests[0] != digests[1]:
         raise ContractViolation(
-            f"{what} returns a different state when it is called again; it must be deterministic"
+            f"{description} returns a different state when "
+            f"it is called again; it must be deterministic"
         )
     return after
 
@@ -174,26 +179,26 @@ def _checked_transitions(
     state: Any,
     action: Any,
     call_user_code: Callable[[str, Callable[[], Any]], Any],
-    what: str,
+    description: str,
 ) -> Iterator[Transition[Any]]:
     row = model.rule_of(action)
     if isinstance(row, Rule):
-        transitions = [call_user_code(what, lambda: model.step(state, action))]
+        transitions = [call_user_code(description, lambda: model.step(state, action))]
     else:
         assert row is not None
-        steps = call_user_code(what, lambda: row.steps(state, action))
-        small = (
-            call_user_code(what, lambda: next(steps, None))
+        steps = call_user_code(description, lambda: row.steps(state, action))
+        first_step = (
+            call_user_code(description, lambda: next(steps, None))
             if isinstance(steps, Generator)
             else steps
         )
-        if not isinstance(steps, Generator) or not isinstance(small, Action | None):
+        if not isinstance(steps, Generator) or not isinstance(first_step, Action | None):
             raise ContractViolation(
                 f"steps(state, {action}) must be a generator that yields actions, as in "
-                f"`state = yield Tick(1)`; found {small!r:.60}"
+                f"`state = yield Tick(1)`; found {first_step!r:.60}"
             )
         transitions = call_user_code(
-            what, lambda: [done for _, done in model.transitions(state, action)]
+            description, lambda: [done for _, done in model.transitions(state, action)]
         )
     for transition in transitions:
         if not isinstance(transition, Transition):
@@ -205,7 +210,7 @@ def _checked_transitions(
             not isinstance(each, Observation) for each in observed
         ):
             raise ContractViolation(
-                f"{what} returns the observations {observed!r:.60}; expected a tuple of "
+                f"{description} returns the observations {observed!r:.60}; expected a tuple of "
                 "Observation values"
             )
         yield transition

@@ -33,7 +33,10 @@ REJECTING_EXTENSION_POINTS = ("pre_enqueue", "filter", "reserve", "permit", "pre
 
 
 def validate_plugin(plugin: Any, place: str) -> Plugin:
-    """Return the plugin with its return values validated. Raise ``BadInput`` if it is malformed."""
+    """Return the plugin with its return values validated.
+
+    Raise ``BadInput`` if it is malformed. ``place`` is the ``file:line`` that errors name.
+    """
     if not isinstance(plugin, Plugin):
         raise BadInput(
             f'{place}: add_plugin: expected a Plugin, such as Plugin("Name", filter=...)'
@@ -43,22 +46,22 @@ def validate_plugin(plugin: Any, place: str) -> Plugin:
             f"{place}: invalid plugin name {plugin.name!r}: it must be non-empty and differ from "
             "the built-in plugins"
         )
-    guarded: dict[str, Any] = {}
+    validated: dict[str, Any] = {}
     for point, parameters in PARAMETERS_BY_EXTENSION_POINT.items():
-        function, what = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
+        function, error_prefix = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
         if function is None:
             continue
         try:
             inspect.signature(function).bind(*parameters)
         except TypeError:
             raise BadInput(
-                f"{what} must be a function with the parameters ({', '.join(parameters)})"
+                f"{error_prefix} must be a function with the parameters ({', '.join(parameters)})"
             ) from None
-        guarded[point] = _wrap_with_validation(plugin, point, what)
-    return evolve(plugin, **guarded)
+        validated[point] = _wrap_with_validation(plugin, point, error_prefix)
+    return evolve(plugin, **validated)
 
 
-def _wrap_with_validation(plugin: Plugin, point: str, what: str) -> Callable[..., Any]:
+def _wrap_with_validation(plugin: Plugin, point: str, error_prefix: str) -> Callable[..., Any]:
     function = getattr(plugin, point)
 
     def sound(result: Any, arguments: tuple[Any, ...]) -> Any:
@@ -66,7 +69,7 @@ def _wrap_with_validation(plugin: Plugin, point: str, what: str) -> Callable[...
             None if result is None else _describe_expected_result(plugin, point, result, arguments)
         )
         if expected:
-            raise NoProgram(f"{what} returns {result!r:.60}; expected {expected}")
+            raise NoProgram(f"{error_prefix} returns {result!r:.60}; expected {expected}")
         return result
 
     def as_program(*arguments: Any) -> Generator[Any, Any, Any]:
@@ -89,6 +92,7 @@ def _describe_expected_result(
         waits = point == "permit" and isinstance(result, Wait)
         return None if rejects or waits else 'None, or Refusal(("why",))'
     if point in ("score", "normalize"):
+        # The per-node list is argument 1 of score (nodes), and argument 0 of normalize.
         if not isinstance(result, list | tuple) or len(result) != len(arguments[point == "score"]):
             return "a list with one score per node"
         is_final = point == "normalize" or plugin.normalize is None

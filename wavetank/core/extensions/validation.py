@@ -2,7 +2,7 @@
 
 Each extension is exercised when it is registered, on the initial state of the default
 configuration. An error is then reported immediately as one message with file and line, not as a
-traceback in the middle of a hunt.
+traceback in the middle of a hunt. ``place`` is always the ``file:line`` of the user's declaration.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ PARAMETERS_BY_KIND: dict[Kind, tuple[str, ...]] = {
 def is_wavetank_file(filename: str) -> bool:
     """Return whether a file is part of wavetank."""
     path = Path(filename)
-    return any(path.is_relative_to(room) for room in _SOURCE_DIRS)
+    return any(path.is_relative_to(directory) for directory in _SOURCE_DIRS)
 
 
 def caller_location() -> str:
@@ -116,32 +116,37 @@ def exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
     try:
         _exercise_rule(model, rule, place)
     except BadInput as error:
-        is_of_cluster = rule.fault and any(part.name == "kube" for part in model.components)
-        if not (is_of_cluster and isinstance(error.__context__, KeyError | QueryError)):
+        is_cluster_fault = rule.fault and any(part.name == "kube" for part in model.components)
+        if not (is_cluster_fault and isinstance(error.__context__, KeyError | QueryError)):
             raise
 
 
 def _exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
-    what = f"the rule for {rule.action.__name__}"
-    _check_fault_name(model, rule, f"{place}: {what}")
+    description = f"the rule for {rule.action.__name__}"
+    _check_fault_name(model, rule, f"{place}: {description}")
     state = model.start(model.config())
     names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
-    domains = _call_user_code(place, f"{what}: domains(state)", lambda: tuple(rule.domains(state)))
+    domains = _call_user_code(
+        place, f"{description}: domains(state)", lambda: tuple(rule.domains(state))
+    )
     if len(domains) != len(names):
         raise BadInput(
-            f"{place}: {what} has {len(domains)} domains, but the action has {len(names)} fields "
+            f"{place}: {description} has {len(domains)} "
+            f"domains, but the action has {len(names)} fields "
             f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
             "values to try for each field, in order"
         )
     try:
         check_rule_contract(
-            model, rule, lambda asked, call: _call_user_code(place, f"{what}: {asked}", call)
+            model,
+            rule,
+            lambda call_name, call: _call_user_code(place, f"{description}: {call_name}", call),
         )
     except ContractViolation as error:
-        raise BadInput(f"{place}: {what}: {error}") from None
+        raise BadInput(f"{place}: {description}: {error}") from None
 
 
-def _check_fault_name(model: Model[Any], rule: Row[Any], what: str) -> None:
+def _check_fault_name(model: Model[Any], rule: Row[Any], description: str) -> None:
     """Reject an unknown fault name: its budget would always be exhausted."""
     faults = getattr(model.start(model.config()), "faults", None)
     if rule.fault is None or not isinstance(faults, Faults):
@@ -150,7 +155,7 @@ def _check_fault_name(model: Model[Any], rule: Row[Any], what: str) -> None:
     if rule.fault not in {*faults.left, *others}:
         known = sorted({*map(fault_label, (*faults.left, *others))})
         raise BadInput(
-            f"{what}: the {model.name} model has no fault "
+            f"{description}: the {model.name} model has no fault "
             f"{rule.fault!r}{did_you_mean(rule.fault, known)}; choose from: {', '.join(known)}"
         )
 
@@ -168,6 +173,7 @@ def check_new_fault_name(model: str, name: str, known: Iterable[str], place: str
             f"share the limit of one of: {', '.join(sorted(known))}"
         )
     for other in sorted(known):
+        # A likely typo: the same letters in another order, or a nearly equal spelling.
         is_close = sorted(label) == sorted(other) or SequenceMatcher(a=label, b=other).ratio() > 0.9
         if is_close and other in map(fault_label, built_in_faults()) and label != f"{other}s":
             raise BadInput(
@@ -196,23 +202,25 @@ def check_model(model: Any, place: str) -> None:
         raise BadInput(
             f"{place}: invalid model name {model.name!r}: use only letters, digits, - and _"
         )
-    what = f"model {model.name!r}"
+    description = f"model {model.name!r}"
     if not model.rules:
-        raise BadInput(f"{place}: {what} has no rules; add at least one")
+        raise BadInput(f"{place}: {description} has no rules; add at least one")
     for part in model.components:
         if not isinstance(part, Component):
             raise BadInput(
-                f"{place}: {what}: its components must be Component(name, of), not {part!r}"
+                f"{place}: {description}: its components must be Component(name, of), not {part!r}"
             )
-    state = _call_user_code(place, f"{what}: start(config())", lambda: model.start(model.config()))
+    state = _call_user_code(
+        place, f"{description}: start(config())", lambda: model.start(model.config())
+    )
     _call_user_code(
         place,
-        f"{what}: hashing its initial state, which must be immutable,",
+        f"{description}: hashing its initial state, which must be immutable,",
         lambda: (hash(state), digest(state)),
     )
     for part in model.components:
-        _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, state))
-    _call_user_code(place, f"{what}: recovery(state)", lambda: tuple(model.recovery(state)))
+        _call_user_code(place, f"{description}: component {part.name!r}", partial(part.of, state))
+    _call_user_code(place, f"{description}: recovery(state)", lambda: tuple(model.recovery(state)))
 
 
 def check_scene_and_invariants(scene: Any, invariants: Any, place: str) -> None:
@@ -231,16 +239,16 @@ class _ValidationStep(Action):
     """Placeholder action for the hang watchdog while user code is being validated."""
 
 
-def _call_user_code(place: str, what: str, call: Callable[[], Any]) -> Any:
+def _call_user_code(place: str, description: str, call: Callable[[], Any]) -> Any:
     """Return the result of a user's function; raise ``BadInput`` if it raises or hangs."""
     try:
         with hang_watchdog(), running_step(_ValidationStep()):
             return call()
     except StepHangs:
-        raise BadInput(f"{place}: {what} does not terminate") from None
+        raise BadInput(f"{place}: {description} does not terminate") from None
     except Exception as error:
         location = error_location(error.__traceback__) or place
-        raise BadInput(f"{location}: {what} raises {describe_error(error)}") from None
+        raise BadInput(f"{location}: {description} raises {describe_error(error)}") from None
 
 
 def check_invariants(invariants: Iterable[Invariant]) -> None:
@@ -261,7 +269,7 @@ def _check_component(inv: Invariant) -> None:
     _check_component_exists(_invariant_location(inv), f"invariant {inv.name}", inv.component)
 
 
-def _check_component_exists(place: str, what: str, component: str) -> None:
+def _check_component_exists(place: str, description: str, component: str) -> None:
     components: list[str] = []
     for name in huntable_model_names():
         parts = [part.name for part in model_named(name).components]
@@ -270,7 +278,7 @@ def _check_component_exists(place: str, what: str, component: str) -> None:
         components += parts
     known = list(dict.fromkeys(components))
     raise BadInput(
-        f"{place}: {what}: no model has a component "
+        f"{place}: {description}: no model has a component "
         f"{component!r}{did_you_mean(component, known)}; choose from: {', '.join(known)}"
     )
 

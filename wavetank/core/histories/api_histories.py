@@ -64,10 +64,12 @@ def history_of_run(
         transition = model.step(state, action)
         state = transition.state
         operations.extend(
-            each for observation in transition.observed for each in recorder.see(observation)
+            each
+            for observation in transition.observed
+            for each in recorder.operations_for(observation)
         )
         if watch_caches:
-            operations.extend(recorder.ask_caches(plane_of(state), transition.observed))
+            operations.extend(recorder.read_watch_caches(plane_of(state), transition.observed))
     in_order = tuple(sorted(operations, key=lambda each: each.called))
     return History(
         in_order, Specification(start, _apply_request, lambda request: request[0] == "write")
@@ -85,11 +87,17 @@ def _apply_request(state: VersionsByKey, request: Any) -> tuple[VersionsByKey, A
 
 
 class _HistoryRecorder:
+    """Converts the observations of a run into operations.
+
+    - ``clock``: a counter that gives the logical times.
+    - ``open``: the start times of unanswered reads, by process and request.
+    """
+
     def __init__(self) -> None:
         self.clock = count(1)
         self.open: dict[tuple[str, Get | List], list[int]] = {}
 
-    def see(self, seen: object) -> Iterator[Operation]:
+    def operations_for(self, seen: object) -> Iterator[Operation]:
         match seen:
             case ApiEvent(verb, kind, key, _, version):
                 write = ("write", store_key(kind, key), None if verb == "deleted" else version)
@@ -103,7 +111,9 @@ class _HistoryRecorder:
                     yield Operation(process, calls[0], next(self.clock), read, result, request.kind)
                 calls.pop()
 
-    def ask_caches(self, plane: ControlPlane, observed: Iterable[object]) -> Iterator[Operation]:
+    def read_watch_caches(
+        self, plane: ControlPlane, observed: Iterable[object]
+    ) -> Iterator[Operation]:
         written = dict.fromkeys((e.kind, e.key) for e in observed if isinstance(e, ApiEvent))
         for name, server in plane.servers.items():
             if server.cache is None:

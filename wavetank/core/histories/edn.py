@@ -14,6 +14,8 @@ from typing import Any
 _TOKEN = re.compile(
     r""""[^"\\]*(?:\\.[^"\\]*)*"|#[{_]|[\[\](){}\n"]|;.*|(?:\\.|[^\s,\[\](){}";])[^\s,\[\](){}";]*"""
 )
+"""Matches a string, ``#{`` or ``#_``, a delimiter or newline, a comment, or an atom."""
+
 _CLOSING_DELIMITERS = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 _SPECIAL_CHARACTERS = frozenset('[](){}#;"\n')
 _NIL = ("nil", "null")
@@ -43,8 +45,10 @@ def parse_edn_events(text: str) -> Iterator[tuple[int, Any]]:
 
 
 def _parse_with_line_numbers(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
+    # For each open bracket: its token, the enclosing items and discards, and its line.
     outer: list[tuple[str, list[Any], list[str], int]] = []
     items: list[Any] = []
+    # Each #_ discards the next value.
     discards: list[str] = []
     line = 1
     value: Any

@@ -165,33 +165,36 @@ def _parse_edn_events(text: str, where: str) -> Iterator[_HistoryEvent]:
 
 def _parse_json_events(text: str, where: str) -> Iterator[_HistoryEvent]:
     """Parse JSON objects, alone or in an array, however they are spread over lines."""
-    decode, number, counted, at = json.JSONDecoder().raw_decode, 1, 0, 0
+    decode, line_number, event_start, offset = json.JSONDecoder().raw_decode, 1, 0, 0
     is_array, count = JSON_ARRAY.match(text), 0
-    while start := JSON_START.search(text, at):
+    while start := JSON_START.search(text, offset):
         count += 1
-        number, counted = number + text.count("\n", counted, start.start()), start.start()
+        line_number, event_start = (
+            line_number + text.count("\n", event_start, start.start()),
+            start.start(),
+        )
         try:
-            event, at = decode(text, counted)
-            line = _from_json(event, number)
+            event, offset = decode(text, event_start)
+            line = _from_json(event, line_number)
         except json.JSONDecodeError as error:
-            number = min(error.lineno, text.rstrip().count("\n") + 1)
-            raise BadInput(f"{where}: line {number}: invalid JSON: {error.msg}") from None
+            line_number = min(error.lineno, text.rstrip().count("\n") + 1)
+            raise BadInput(f"{where}: line {line_number}: invalid JSON: {error.msg}") from None
         except (ValueError, RecursionError) as error:
-            raise BadInput(f"{where}: line {number}: {error}") from None
+            raise BadInput(f"{where}: line {line_number}: {error}") from None
         if line.process != "nemesis":
             yield line._replace(element=count) if is_array else line
-    if is_array and "]" not in text[at:]:
-        raise BadInput(f"{where}: line {number}: invalid JSON: missing closing ]")
+    if is_array and "]" not in text[offset:]:
+        raise BadInput(f"{where}: line {line_number}: invalid JSON: missing closing ]")
 
 
 def _parse_each_line(text: str, where: str) -> Iterator[_HistoryEvent]:
     for number, line in enumerate(text.split("\n"), 1):
         try:
-            read = _parse_line(line.strip())
+            event = _parse_line(line.strip())
         except (ValueError, RecursionError) as error:
             raise BadInput(f"{where}: line {number}: {error}") from None
-        if read is not None:
-            yield _HistoryEvent(number, *read[1:])
+        if event is not None:
+            yield _HistoryEvent(number, *event[1:])
 
 
 @lru_cache(maxsize=4096)  # logs repeat a few hundred different lines
@@ -201,8 +204,8 @@ def _parse_line(line: str) -> _HistoryEvent | None:
     if OTHER_LOG_LINE.match(line):
         return None
     if JSON_OBJECT.match(line):
-        read = _from_json(json.loads(line), 0)
-        return None if read.process == "nemesis" else read
+        event = _from_json(json.loads(line), 0)
+        return None if event.process == "nemesis" else event
     if found := EDN_MAP.fullmatch(line):
         (_, fields), *more = parse_edn_events(found[1])
         if more:
@@ -261,12 +264,15 @@ def _from_json(event: Any, number: int) -> _HistoryEvent:
     )
 
 
-def _pair_operations(lines: list[_HistoryEvent], where: str, read: Any) -> list[Operation]:
+def _pair_operations(
+    lines: list[_HistoryEvent], where: str, parse_operation: Any
+) -> list[Operation]:
     """Pair each invocation with its completion, by process. Failed reads and writes are dropped.
 
     The time of an event is its line number, or later if events share a line.
     """
     operations: list[Operation | None] = []
+    # By process: the index in operations, the invocation, its time and its request.
     pending: dict[str, tuple[int, _HistoryEvent, int, Any]] = {}
     time = 0
     for line in lines:
@@ -279,7 +285,7 @@ def _pair_operations(lines: list[_HistoryEvent], where: str, read: Any) -> list[
             if line.process in pending:
                 problem = "invokes an operation before its previous one has completed"
                 raise _error_at_line(where, line, f"process {line.process} {problem}")
-            pending[line.process] = len(operations), line, time, read(line, where)[0]
+            pending[line.process] = len(operations), line, time, parse_operation(line, where)[0]
             operations.append(None)
             continue
         if line.process not in pending:
@@ -295,7 +301,7 @@ def _pair_operations(lines: list[_HistoryEvent], where: str, read: Any) -> list[
                 raise _error_at_line(where, line, f"process {line.process} {problem}")
             if line.type == "fail" and (line.f != "cas" or line.error):
                 continue
-            returned, result = time, line.type == "ok" and read(line, where)[1]
+            returned, result = time, line.type == "ok" and parse_operation(line, where)[1]
         operations[position] = Operation(call.process, called, returned, request, result, call.key)
     for position, call, called, request in pending.values():
         operations[position] = Operation(call.process, called, None, request, key=call.key)
@@ -313,13 +319,13 @@ def _parse_register_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any
     if line.f == "write":
         return ("write", line.value), True
     if line.f == "cas":
-        words = line.value if isinstance(line.value, tuple) else ()
-        if line.type == "invoke" and len(words) != 2:
+        arguments = line.value if isinstance(line.value, tuple) else ()
+        if line.type == "invoke" and len(arguments) != 2:
             raise BadInput(
                 f"{where}: line {line.number}: cas {truncate_name(format_edn(line.value))}: "
                 "expected two values, [old new]"
             )
-        return ("cas", *words), True
+        return ("cas", *arguments), True
     raise BadInput(
         f"{where}: line {line.number}: unknown register operation :{line.f}; choose from: read, "
         "write, cas"
@@ -339,41 +345,45 @@ def _parse_transaction(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
             f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
             "expected txn [[:r key nil] [:w key value] [:append key value]]"
         )
-    found = tuple(value or None for kind, _, value in parts if kind == "r")
-    return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), found or True
+    values_read = tuple(value or None for kind, _, value in parts if kind == "r")
+    return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), values_read or True
 
 
 def _parse_string_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
     """Return the request and result of a string operation (get, put or append)."""
-    at = f"{where}: line {line.number}"
+    location = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
-        raise BadInput(f"{at}: unknown string operation :{line.f}; choose from: get, put, append")
+        raise BadInput(
+            f"{location}: unknown string operation :{line.f}; choose from: get, put, append"
+        )
     text = '""' if line.value is None else format_edn(line.value)
     if not text.startswith('"'):
-        raise BadInput(f"{at}: {line.f} {truncate_name(text)}: expected a quoted string")
+        raise BadInput(f"{location}: {line.f} {truncate_name(text)}: expected a quoted string")
     value = text[1:-1]
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
 
 def describe_operation(operation: Operation) -> str:
     """Describe an operation, for example ``process 3: cas 1 4 -> False``."""
-    words = " ".join(map(format_edn, operation.request))
-    about = f" of {operation.key}" if operation.key else ""
+    request = " ".join(map(format_edn, operation.request))
+    key_text = f" of {operation.key}" if operation.key else ""
     result = "no response" if operation.returned is None else operation.result
     suffix = (
         "" if result is True else f" -> {'nothing' if result in (None, '') else format_edn(result)}"
     )
-    return f"process {operation.client}: {words}{about}{suffix}"
+    return f"process {operation.client}: {request}{key_text}{suffix}"
 
 
 def draw_timeline(operations: Sequence[Operation]) -> Iterator[str]:
     """Yield a timeline with one bar per operation, from invocation to response."""
-    ends = sorted({t for each in operations for t in (each.called, each.returned) if t is not None})
-    place = {time: 3 * number for number, time in enumerate(ends)}
-    width = 3 * len(ends)
+    times = sorted(
+        {t for each in operations for t in (each.called, each.returned) if t is not None}
+    )
+    column_of = {time: 3 * number for number, time in enumerate(times)}
+    width = 3 * len(times)
     for each in sorted(operations, key=lambda each: each.called):
-        first = place[each.called]
-        last = width if each.returned is None else place[each.returned]
+        first = column_of[each.called]
+        last = width if each.returned is None else column_of[each.returned]
         bar = (
             f"{' ' * first}|{'-' * max(0, last - first - 1)}{'>' if each.returned is None else '|'}"
         )

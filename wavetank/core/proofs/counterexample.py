@@ -56,6 +56,7 @@ def _minimize_z3_model(proof: Proof, solver: Any, deadline: float) -> Any:
     for hint in proof.hints.values():
         attempt(hint.formula(proof.state()))
     for sort in proof.sorts():
+        # Stop at the smallest size that is satisfiable.
         any(attempt(sort_size_at_most(sort, size)) for size in range(1, MAX_SORT_SIZE + 1))
     for symbol in reversed(proof.symbols.values()):
         if symbol.result == BOOL and symbol.arguments:
@@ -84,9 +85,9 @@ class _Z3ModelReader:
         found = self.model.get_universe(sort.z3_sort) or [self.value(sort.fresh())]
         terms = [sort.wrap(each) for each in found]
         if not sort.ordered:
-            return {f"{sort.name.lower()}{at}": term for at, term in enumerate(terms, 1)}
+            return {f"{sort.name.lower()}{index}": term for index, term in enumerate(terms, 1)}
         ranked = sorted(terms, key=lambda x: sum(z3.is_true(self.value(y <= x)) for y in terms))
-        return {str(at): term for at, term in enumerate(ranked)}
+        return {str(index): term for index, term in enumerate(ranked)}
 
     def value(self, term: Expr) -> Expr:
         return self.model.eval(term, model_completion=True)
@@ -97,14 +98,16 @@ class _Z3ModelReader:
         return next(names, str(value))
 
     def state(self, state: State) -> dict[str, str]:
-        return {name: self._show(symbol, state) for name, symbol in self.proof.symbols.items()}
+        return {
+            name: self._format_symbol(symbol, state) for name, symbol in self.proof.symbols.items()
+        }
 
-    def _show(self, symbol: Symbol, state: State) -> str:
+    def _format_symbol(self, symbol: Symbol, state: State) -> str:
         variable = getattr(state, symbol.name)
         if not symbol.arguments:
             return self.name(symbol.result, variable)
         if any(sort.is_builtin for sort in symbol.arguments):
-            points = [sort.constant(f"x{at}") for at, sort in enumerate(symbol.arguments)]
+            points = [sort.constant(f"x{index}") for index, sort in enumerate(symbol.arguments)]
             return " ".join(str(self.model.eval(variable(*points))).split())
         items = []
         for point in product(*(self.elements[sort].items() for sort in symbol.arguments)):

@@ -71,6 +71,11 @@ def prove(
 
 
 class _Prover:
+    """Runs z3 on obligations until a ``deadline``.
+
+    ``failed`` is the last refuted obligation, with the solver that has its counterexample.
+    """
+
     def __init__(self, deadline: float, seed: int) -> None:
         self.deadline, self.seed = deadline, seed
         self.failed: tuple[Obligation, Any] | None = None
@@ -123,6 +128,7 @@ class _Prover:
         return describe_counterexample(proof, *self.failed, self.deadline)
 
     def surviving_bug(self, proof: Proof) -> str:
+        """Describe the first of the proof's seeded bugs that does not refute it, or return ""."""
         for bug in proof.bugs:
             verdict, reason, _ = self.discharge(proof.with_bug(bug))
             if verdict != "refuted":

@@ -109,10 +109,12 @@ def _build_ghost_variable(
         gap = mapping.gap(state)
         return RefinementGhostState(state, gap, old.first_gap or gap)
 
-    def fold(old: RefinementGhostState, before: Any, seen: Any, after: Any) -> RefinementGhostState:
+    def fold(
+        old: RefinementGhostState, before: Any, observation: Any, after: Any
+    ) -> RefinementGhostState:
         if old.state is None:
             return old
-        return advance(old, mapping.step, old.state, before, seen, after)
+        return advance(old, mapping.step, old.state, before, observation, after)
 
     def start(part: Any) -> RefinementGhostState:
         return advance(RefinementGhostState(None), mapping.start, part)
@@ -155,6 +157,7 @@ def format_refinement_coverage(tally: RefinementCoverage) -> Iterable[str]:
             total = covered + sum(counts["not_covered"].values())
             shares.append(f"{covered:,} of {total:,} {unit} ({100 * covered // total}%)")
         yield f"refinement of {proof}: covered {' and '.join(shares)}"
+        # Prefer "steps" to "runs".
         unit = max(units)
         for gap, count in units[unit]["not_covered"].items():
             yield f"  not covered ({count:,} of the {unit}): {gap}"

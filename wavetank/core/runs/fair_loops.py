@@ -1,8 +1,8 @@
-"""Checks a livelock given as an explicit fair loop, in a different order from that of recovery.
+"""Checks a livelock given as an explicit fair loop, in any order of its actions.
 
-An action of a fair round is *pending* while it is enabled. A loop is fair if no action stays
-pending throughout the loop without being taken (weak fairness: Lamport, Specifying Systems, section
-8.4).
+The recovery phase, in contrast, takes them in the fixed order of its rounds. An action of a fair
+round is *pending* while it is enabled. A loop is fair if no action stays pending throughout the
+loop without being taken (weak fairness: Lamport, Specifying Systems, section 8.4).
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ def pending_actions(model: Model[W], state: W) -> tuple[Action, ...]:
 
 def is_fault(model: Model[W], action: Action) -> bool:
     """Return whether the action is a fault. A loop may contain any other action."""
-    row = model.rule_of(action)
-    return row is not None and row.fault is not None
+    rule = model.rule_of(action)
+    return rule is not None and rule.fault is not None
 
 
 def apply_action(
     checker: Checker[W], readings: CheckerState, state: W, action: Action
 ) -> tuple[CheckerState, W]:
     """Return the readings and the state after all small steps of an enabled action."""
-    for small, transition in checker.model.transitions(state, action, is_enabled=True):
-        readings, _ = checker.read(readings, state, small, transition)
+    for substep, transition in checker.model.transitions(state, action, is_enabled=True):
+        readings, _ = checker.read(readings, state, substep, transition)
         state = transition.state
     return readings, state
 
@@ -66,12 +66,12 @@ def _find_loop_violations(
         if not _is_enabled(model, state, action) or is_fault(model, action):
             return ()
         starved &= set(pending_actions(model, state)) - {action}
-        for first, now in zip(initial, checker.reached(state, readings), strict=True):
-            if now.missing or now.value != first.value:
-                evidence = now.missing or (
-                    f"the value oscillates between {first.value} and {now.value}",
+        for first, current in zip(initial, checker.reached(state, readings), strict=True):
+            if current.missing or current.value != first.value:
+                evidence = current.missing or (
+                    f"the value oscillates between {first.value} and {current.value}",
                 )
-                found.setdefault(now.invariant.name, Finding(now.invariant, evidence))
+                found.setdefault(current.invariant.name, Finding(current.invariant, evidence))
         readings, state = apply_action(checker, readings, state, action)
     if state != start or starved:
         return ()
@@ -87,7 +87,7 @@ def _is_enabled(model: Model[W], state: W, action: Action) -> bool:
 
     A trace file can name members that do not exist.
     """
-    row = model.rule_of(action)
+    rule = model.rule_of(action)
     return action in pending_actions(model, state) or (
-        row is not None and action in row.enabled(state)
+        rule is not None and action in rule.enabled(state)
     )

@@ -88,7 +88,8 @@ DEFAULT_STEP_ORDER = StepOrder()
 class FairSchedule:
     """The schedule of one run, whose present state ``current`` returns.
 
-    To leave faults in place and to skip idle time, it must see every step through :meth:`note`.
+    To leave faults in place and to skip idle time, every step must be passed to :meth:`note`. A
+    process's *turn* is the action that lets it do its pending work.
     """
 
     def __init__(
@@ -97,17 +98,17 @@ class FairSchedule:
         self.order, self.outages = order, ActiveOutages(model)
         self._model, self._current = model, current
         self._guards = GuardCache(model)
-        self._turn: Callable[[Any], Action] = next(
+        self._work_action: Callable[[Any], Action] = next(
             (row.action for row in model.rules if row.name == "work_off"), CatchUp
         )
-        self._idle: Any = None
-        self._seen: ControlPlane | None = None
+        self._idle_state: Any = None
+        self._last_plane: ControlPlane | None = None
         self._changed_at = self._polled_at = self._changes = 0
 
     def note(self, before: Any, action: Action, after: Any) -> None:
         """Record a step of the run, whoever chose it."""
         if self.outages.note(before, action, after):
-            self._seen = None
+            self._last_plane = None
 
     def fairly(self, action: Action) -> Iterable[Action]:
         """Return the action, or the fair steps that replace it if it passes time."""
@@ -123,7 +124,7 @@ class FairSchedule:
         for repair in self.outages.in_order(self._current()):
             if repair in wanted:
                 self.outages.release(repair)
-                self._seen = self._idle = None
+                self._last_plane = self._idle_state = None
                 yield from self._enabled((repair,))
 
     # Work.
@@ -132,23 +133,23 @@ class FairSchedule:
         """Yield steps until the cluster is idle. No time passes."""
         if ends := self.outages.ends_in(self._plane.clock):
             yield from self.heal(repair for repair, seconds in ends.items() if seconds <= 0)
-        if self._current() is self._idle:
+        if self._current() is self._idle_state:
             return
-        futile, others = 0, self._other_rounds()
+        no_op_passes, others = 0, self._other_rounds()
         for _ in range(MAX_PASSES + len(self._plane.objects("Pod"))):
             before = self._current()
             yield from self._enabled(self._repairs())
-            yield from self._enabled(self._turns())
-            futile = futile + 1 if is_retry_only_step(before, self._current()) else 0
-            if self._current() is before or futile >= MAX_NO_OP_PASSES:
-                before, futile = self._current(), 0
+            yield from self._enabled(self._work_actions())
+            no_op_passes = no_op_passes + 1 if is_retry_only_step(before, self._current()) else 0
+            if self._current() is before or no_op_passes >= MAX_NO_OP_PASSES:
+                before, no_op_passes = self._current(), 0
                 for group in self._when_processes_are_idle(others):
                     yield from self._enabled(group)
                     if self._current() is not before:
                         break
                 else:
                     break
-        self._idle = self._current()
+        self._idle_state = self._current()
 
     @property
     def _plane(self) -> ControlPlane:
@@ -165,7 +166,7 @@ class FairSchedule:
         relists = action_for_each(Relist, plane.streams)
         return [*control_plane_repairs(plane), *(e for e in relists if not (late and e in late))]
 
-    def _turns(self) -> Sequence[Action]:
+    def _work_actions(self) -> Sequence[Action]:
         """Return each process's turn. Kubelets are first, so that heartbeats are on time."""
         names, late = self._plane.names, self.outages.late
         if self.order.last or late:
@@ -174,7 +175,7 @@ class FairSchedule:
         if self.order.shuffle:
             Random(self.order.shuffle).shuffle(others)
         return action_for_each(
-            self._turn, (*(n for n in names if n.startswith(KUBELET_PREFIX)), *others)
+            self._work_action, (*(n for n in names if n.startswith(KUBELET_PREFIX)), *others)
         )
 
     def _when_processes_are_idle(
@@ -194,12 +195,14 @@ class FairSchedule:
                 [each for each in actions if type(each) is kind] for kind in _SLOW_CONTAINER_ACTIONS
             )
         late, self.outages.late = self.outages.late, {}
-        yield [self._turn(each.process) if isinstance(each, CatchUp) else each for each in late]
+        yield [
+            self._work_action(each.process) if isinstance(each, CatchUp) else each for each in late
+        ]
         if self.order.last in self._plane.processes:
-            yield self._unless_futile(self._turn(self.order.last), self._current())
+            yield self._unless_only_retrying(self._work_action(self.order.last), self._current())
         yield from others
 
-    def _unless_futile(self, turn: Action, state: Any) -> tuple[Action, ...]:
+    def _unless_only_retrying(self, turn: Action, state: Any) -> tuple[Action, ...]:
         """Return the turn of the process that works last, unless it would only retry."""
         if self._model.why_not(state, turn) is not None:
             return ()
@@ -216,8 +219,10 @@ class FairSchedule:
         for _ in range(MAX_ELECTION_ROUNDS):
             state = self._current()
             plane = control_plane_of(state)
-            actions, own = self._model.recovery(state), recovery_round(plane)
-            yield actions[len(own) :] if plane is state else actions[: -len(own)]
+            actions, plane_actions = self._model.recovery(state), recovery_round(plane)
+            yield (
+                actions[len(plane_actions) :] if plane is state else actions[: -len(plane_actions)]
+            )
             if plane is state or self._current().leader() is not None:
                 return
 
@@ -231,45 +236,48 @@ class FairSchedule:
     def pass_time(self, seconds: int) -> Iterator[Action]:
         """Yield steps until that many seconds have passed. The last one passes time."""
         end = self._plane.clock + seconds
-        while (left := end - self._plane.clock) > 0:
+        while (remaining := end - self._plane.clock) > 0:
             yield from self.work()
-            yield self._tick(min((left, *self._waits()[:1])))
+            yield self._tick(min((remaining, *self._timer_delays()[:1])))
 
     def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
         """Yield steps until the effects of what has happened so far have played out.
 
-        It goes on at least until the time that ``waits_until`` returns, such as a deadline.
+        It goes on at least until the time that ``waits_until`` returns, such as a deadline. The
+        default returns 0.
         """
         began, changes, ticks = self._plane.clock, self._changes, 0
         last_due = 0
         while True:
             yield from self.work()
-            waits, clock = self._waits(), self._plane.clock
+            waits, clock = self._timer_delays(), self._plane.clock
             if clock == self._changed_at:
                 last_due = clock + max(
                     (QUIESCENCE_SECONDS, *waits, *seconds_until_timers(self._plane))
                 )
-            is_late = clock >= max(last_due, waits_until())
-            is_quiet = not waits or (is_late and not is_leader_election_enabled(self._plane))
+            is_past_deadlines = clock >= max(last_due, waits_until())
+            is_quiet = not waits or (
+                is_past_deadlines and not is_leader_election_enabled(self._plane)
+            )
             if is_quiet:
                 yield self._tick(max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock))
                 return
-            is_restless = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
-            if is_restless and clock >= max(began + MIN_SECONDS, waits_until()):
+            keeps_changing = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
+            if keeps_changing and clock >= max(began + MIN_SECONDS, waits_until()):
                 return
             ticks += 1
             yield self._tick(waits[0])
 
-    def _waits(self) -> tuple[int, ...]:
+    def _timer_delays(self) -> tuple[int, ...]:
         """Return the seconds until each timer that matters in an idle cluster, ascending."""
         plane = self._plane
-        if self._seen is None or has_cluster_changed(self._seen, plane):
+        if self._last_plane is None or has_cluster_changed(self._last_plane, plane):
             self._changed_at, self._polled_at = (
                 plane.clock,
                 plane.clock + seconds_until_all_polled(plane),
             )
             self._changes += 1
-        self._seen = plane
+        self._last_plane = plane
         waits = (
             pending_timer_delays(plane)
             if plane.clock < self._polled_at

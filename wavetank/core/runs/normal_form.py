@@ -45,8 +45,8 @@ def _fields_as_dict(value: Any) -> dict[str, Any]:
 
 def _sort_key(model: Model[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
     """Return the sort key for a list of actions: each action's rule index, then its fields."""
-    places = {row.action: place for place, row in enumerate(model.rules)}
-    return [(places[type(action)], repr(action)) for action in actions]
+    rule_indexes = {rule.action: index for index, rule in enumerate(model.rules)}
+    return [(rule_indexes[type(action)], repr(action)) for action in actions]
 
 
 def try_smaller_actions(attempts: ShrinkAttempts[Any], actions: Sequence[Action]) -> bool:
@@ -95,14 +95,14 @@ def try_simpler_action_kinds(attempts: ShrinkAttempts[Any]) -> None:
         actor_fields = list(_fields_as_dict(action).items())[:2]
         earlier = model.rules[: _sort_key(model, [action])[0][0]] if actor_fields else ()
         similar_rules = (
-            row
-            for row in earlier
-            if actor_fields[0][0] in attrs.fields_dict(row.action)  # type: ignore[arg-type]
+            rule
+            for rule in earlier
+            if actor_fields[0][0] in attrs.fields_dict(rule.action)  # type: ignore[arg-type]
         )
         candidates = (
             candidate
-            for row in similar_rules
-            for candidate in row.enabled(state)
+            for rule in similar_rules
+            for candidate in rule.enabled(state)
             if list(_fields_as_dict(candidate).items())[: len(actor_fields)] == actor_fields
         )
         for candidate in islice(candidates, MAX_REPLACEMENTS):
@@ -140,8 +140,8 @@ def _generate_renamings(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
         yield from map(_member_renaming, ({low: high, high: low}, {high: low}))
     for field in INTERCHANGEABLE_FIELDS:
         action = next((each for each in run.actions if field in _fields_as_dict(each)), None)
-        row = action and run.model.rule_of(action)
-        values = row.domains(run.state)[list(_fields_as_dict(action)).index(field)] if row else ()
+        rule = action and run.model.rule_of(action)
+        values = rule.domains(run.state)[list(_fields_as_dict(action)).index(field)] if rule else ()
         for low, high in combinations(values, 2):
             yield from (
                 _field_renaming(field, mapping) for mapping in ({low: high, high: low}, {high: low})
@@ -190,8 +190,8 @@ def minimize_config(attempts: ShrinkAttempts[Any], *, each_needed: bool = False)
     """
     if attempts.recovery and not attempts.best.actions:
         return
-    rows = map(attempts.model.rule_of, attempts.best.actions)
-    fault_counts = Counter(row.fault for row in rows if row is not None and row.fault)
+    rules = map(attempts.model.rule_of, attempts.best.actions)
+    fault_counts = Counter(rule.fault for rule in rules if rule is not None and rule.fault)
     _reduce_config(
         attempts.best.config,
         attempts.model.config(),
@@ -229,7 +229,7 @@ def _try_config(attempts: ShrinkAttempts[Any], config: Any, each_needed: bool) -
         return False
     if attempts.recovery and attempts.breaks_in(config, ()) is not None:
         return False
-    shorter = (run.actions[:at] + run.actions[at + 1 :] for at in range(len(run.actions)))
+    shorter = (run.actions[:index] + run.actions[index + 1 :] for index in range(len(run.actions)))
     if each_needed and any(attempts.breaks_in(config, actions) for actions in shorter):
         return False
     attempts.keep(run)
@@ -285,6 +285,7 @@ def _reduce_config(
     ):
         value, default = fields[name], getattr(defaults, name)
         if name in COUNT_FIELDS and type(value) is int:
+            # Adopt the smallest count that still gives the counterexample.
             any(map(takes, range(COUNT_FIELDS[name], value)))
         elif name in LIST_FIELDS and type(value) is tuple:
             _reduce_tuple(value, takes)
@@ -297,6 +298,7 @@ def _reduce_config(
 
 
 def _reduce_tuple(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
+    """Remove ever smaller chunks of items, keeping each removal that ``accepts`` allows."""
     size = len(items)
     while size:
         for end in range(len(items), 0, -size):

@@ -33,34 +33,34 @@ class ActiveOutages:
         self.held: dict[Action, Action] = {}
         self.late: dict[Action, None] = {}
         self.durations: Mapping[str, int] = {}
-        self._unready: dict[Action, str] = {}
-        self._ends: dict[Action, int] = {}
+        self._unready_pod_uids: dict[Action, str] = {}
+        self._heal_times: dict[Action, int] = {}
 
     def note(self, before: Any, action: Action, after: Any) -> bool:
         """Record a step. Return whether it began or ended a fault."""
-        row = self._model.rule_of(action)
-        if row is not None and row.fault:
+        rule = self._model.rule_of(action)
+        if rule is not None and rule.fault:
             earlier = set(self.held)
             self._begin(before, action, after)
-            if (seconds := self.durations.get(row.fault)) is not None:
+            if (seconds := self.durations.get(rule.fault)) is not None:
                 end = control_plane_of(after).clock + seconds
-                self._ends |= {repair: end for repair in self.held if repair not in earlier}
+                self._heal_times |= {repair: end for repair in self.held if repair not in earlier}
             return True
         if self.late:
             self.late.pop(action, None)
-        if self._unready:
+        if self._unready_pod_uids:
             self._forget_replaced_pods(control_plane_of(after))
         return bool(self.held) and self.release(action)
 
     def release(self, repair: Action) -> bool:
         """Stop withholding a repair. Return whether it was withheld."""
-        self._unready.pop(repair, None)
-        self._ends.pop(repair, None)
+        self._unready_pod_uids.pop(repair, None)
+        self._heal_times.pop(repair, None)
         return self.held.pop(repair, None) is not None
 
     def ends_in(self, clock: int) -> dict[Action, int]:
         """Return the seconds until each repair of a fault that heals by itself."""
-        return {repair: end - clock for repair, end in self._ends.items()}
+        return {repair: end - clock for repair, end in self._heal_times.items()}
 
     def in_order(self, state: Any) -> list[Action]:
         """Return the withheld repairs in an order that works."""
@@ -68,13 +68,14 @@ class ActiveOutages:
         return list(dict.fromkeys((*ordered, *self.held)))
 
     def _begin(self, before: Any, fault: Action, after: Any) -> None:
+        """Withhold the repairs that a fault makes necessary, or delay the work it interrupts."""
         earlier = set(all_repairs(self._model, before))
         repairs = [each for each in all_repairs(self._model, after) if each not in earlier]
         self.held |= dict.fromkeys(repairs, fault)
-        was, plane = control_plane_of(before), control_plane_of(after)
+        old_plane, plane = control_plane_of(before), control_plane_of(after)
         if isinstance(fault, LoseReadiness):
             self.held[BecomeReady(fault.pod)] = fault
-            self._unready[BecomeReady(fault.pod)] = uid_of_pod(plane, fault.pod)
+            self._unready_pod_uids[BecomeReady(fault.pod)] = uid_of_pod(plane, fault.pod)
         elif isinstance(fault, OfProgram) and impact_of(fault).delays_response:
             self.late[CatchUp(fault.process)] = None
         elif not repairs:
@@ -82,12 +83,14 @@ class ActiveOutages:
                 relist
                 for relist in map(Relist, plane.streams)
                 if self._model.why_not(after, relist) is None
-                and (relist.informer not in was.streams or self._model.why_not(before, relist))
+                and (
+                    relist.informer not in old_plane.streams or self._model.why_not(before, relist)
+                )
             )
 
     def _forget_replaced_pods(self, plane: ControlPlane) -> None:
         """End the failing probes of pods that are gone. A successor may have the same name."""
-        for repair, uid in list(self._unready.items()):
+        for repair, uid in list(self._unready_pod_uids.items()):
             assert isinstance(repair, BecomeReady)
             if uid_of_pod(plane, repair.pod) != uid:
                 self.release(repair)

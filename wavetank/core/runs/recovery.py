@@ -1,6 +1,7 @@
 """The recovery phase: stops faults, runs a fair schedule and checks liveness.
 
-``eventually`` invariants are checked after each round of ``model.recovery``. There are three
+``eventually`` invariants are checked after each round of ``model.recovery``. A state's *shape*
+(``model.shape``) is the form in which states are compared to detect a cycle. There are three
 results:
 
 - *reached*: the invariant holds, and keeps holding for its ``lasting`` rounds or until the model's
@@ -14,7 +15,7 @@ While a ghost variable that an invariant reads keeps changing, a repeated shape 
 before the bound.
 
 An invariant may return a value that must stay the same, such as the leader. Otherwise a leadership
-that moves forever (R13) would pass.
+that moves forever (defect R13) would pass.
 """
 
 from __future__ import annotations
@@ -84,8 +85,8 @@ def run_recovery_phase(
     streaks = {inv.name: _StabilityStreak(inv) for inv in checker.of_kind(Kind.EVENTUALLY)}
     bounds = checker.bounds(state)
     actions: list[Action] = []
-    ends: list[int] = []
-    visited: _CycleDetector[W] = _CycleDetector(model.shape)
+    round_ends: list[int] = []
+    cycle_detector: _CycleDetector[W] = _CycleDetector(model.shape)
     rounds = 0
     is_final_check = False
     while streaks:
@@ -98,16 +99,16 @@ def run_recovery_phase(
             )
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
-                visited = _CycleDetector(model.shape)
+                cycle_detector = _CycleDetector(model.shape)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
-        if earlier := visited.visit(rounds, state, readings):
-            first, earlier_state, earlier_readings = earlier
-            cycle = rounds - first
+        if earlier := cycle_detector.visit(rounds, state, readings):
+            earlier_round, earlier_state, earlier_readings = earlier
+            cycle = rounds - earlier_round
             unstable = _find_unstable_invariants(streaks, cycle)
             waiting = [each.invariant for each in unstable or streaks.values()]
-            is_same = has_equal_ghost_variables(waiting, earlier_readings, readings)
+            ghosts_equal = has_equal_ghost_variables(waiting, earlier_readings, readings)
             if (
-                is_same
+                ghosts_equal
                 or overdue
                 or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting)
             ):
@@ -117,26 +118,28 @@ def run_recovery_phase(
                     rounds,
                     tuple(actions),
                     state,
-                    tuple(ends),
+                    tuple(round_ends),
                     cycle,
-                    is_same and model.alike(earlier_state, state),
+                    ghosts_equal and model.alike(earlier_state, state),
                 )
         if overdue:
             return RecoveryResult(
-                "not_reached", overdue, rounds, tuple(actions), state, tuple(ends)
+                "not_reached", overdue, rounds, tuple(actions), state, tuple(round_ends)
             )
-        turns = model.recovery(state)
-        for action in turns if expand is None else chain.from_iterable(map(expand, turns)):
+        round_actions = model.recovery(state)
+        for action in (
+            round_actions if expand is None else chain.from_iterable(map(expand, round_actions))
+        ):
             if guards.rule_if_enabled(state, action) is None:
                 continue
             actions.append(action)
             begin_step(action)
             findings: tuple[Finding, ...] = ()
             try:
-                for small, transition in model.transitions(state, action, is_enabled=True):
+                for substep, transition in model.transitions(state, action, is_enabled=True):
                     record_progress()
                     try:
-                        readings, findings = checker.read(readings, state, small, transition)
+                        readings, findings = checker.read(readings, state, substep, transition)
                     except STEP_ERRORS as error:
                         raise_invariant_error(error)
                     state = transition.state
@@ -149,15 +152,15 @@ def run_recovery_phase(
             finally:
                 end_step()
             if findings:
-                ends.append(len(actions))
+                round_ends.append(len(actions))
                 return RecoveryResult(
-                    "violated", findings, rounds, tuple(actions), state, tuple(ends)
+                    "violated", findings, rounds, tuple(actions), state, tuple(round_ends)
                 )
             if on_action is not None:
                 on_action(action, state)
         rounds += 1
-        ends.append(len(actions))
-    return RecoveryResult("reached", (), rounds, tuple(actions), state, tuple(ends))
+        round_ends.append(len(actions))
+    return RecoveryResult("reached", (), rounds, tuple(actions), state, tuple(round_ends))
 
 
 class _CycleDetector(Generic[W]):

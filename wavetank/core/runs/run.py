@@ -80,9 +80,15 @@ def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tupl
     for _ in range(config.kube.warm_up):
         if not run.findings:
             run.follow(checker.model.recovery(run.state))
-    had, (new, findings) = run.readings, Checker.of(checker.model, late).start(run.state)
-    monitors, ghosts = had.monitors.update(new.monitors), new.ghosts.update(had.ghosts)
-    readings = CheckerState(monitors, had.unreached + new.unreached, ghosts)
+    warm_readings, (late_readings, findings) = (
+        run.readings,
+        Checker.of(checker.model, late).start(run.state),
+    )
+    monitors, ghosts = (
+        warm_readings.monitors.update(late_readings.monitors),
+        late_readings.ghosts.update(warm_readings.ghosts),
+    )
+    readings = CheckerState(monitors, warm_readings.unreached + late_readings.unreached, ghosts)
     return readings, run.findings or findings
 
 
@@ -121,7 +127,9 @@ class Run(Generic[W]):
     - ``inherited``: the number of actions copied from the run that this one resumes.
     - ``observed``: the observations from the last small step.
 
-    The checked initial state is cached, so a second run of the same configuration object is cheap.
+    A *schedule* is a compound action, and a *small step* is one of the simple actions that it
+    consists of. The checked initial state is cached, so a second run of the same configuration
+    object is cheap.
     """
 
     __slots__ = (
@@ -195,7 +203,7 @@ class Run(Generic[W]):
         self.checker, self.readings = checker, readings
 
     def reconfigure(self, config: Any, state: W) -> None:
-        """Continue in ``state``, the state to which the same actions lead under ``config``."""
+        """Continue in ``state``, to which the same actions lead under ``config``."""
         self.config, self.state = config, state
 
     def inherit(self, count: int) -> None:
@@ -251,10 +259,10 @@ class Run(Generic[W]):
             else:
                 steps = self.model.transitions(self.state, action, is_enabled=True)
                 taken = self._small_steps = []
-                for small, transition in steps:
-                    if self._read(small, transition):
+                for substep, transition in steps:
+                    if self._read(substep, transition):
                         break
-                    taken.append((small, self.state, self.readings))
+                    taken.append((substep, self.state, self.readings))
         except InvariantRaised:
             raise
         except STEP_ERRORS as error:
@@ -286,17 +294,17 @@ class Run(Generic[W]):
         """Yield each point at which the last action, a schedule, reached new coverage targets.
 
         Each item is the run up to that point, and the targets. A target may hold only in the middle
-        of a schedule. ``state`` and ``readings`` are from before that action.
+        of a schedule. ``model_state`` and ``readings`` are from before that action.
         """
         prefix = Run.resume(self)
         action, taken, before = prefix.actions.pop(), self._small_steps, readings.unreached
         if not taken or taken[-1][2] is not self.readings:  # the result came from a cache
-            again = Run.resume(prefix)
-            again.state, again.readings = model_state, readings
-            again.step(action)
-            taken = again._small_steps
-        for small, state, after in taken:
-            prefix.actions.append(small)
+            rerun = Run.resume(prefix)
+            rerun.state, rerun.readings = model_state, readings
+            rerun.step(action)
+            taken = rerun._small_steps
+        for substep, state, after in taken:
+            prefix.actions.append(substep)
             prefix.state, prefix.readings, unreached = state, after, after.unreached
             if unreached is not before:
                 yield prefix, tuple(each for each in before if each not in unreached)
@@ -349,6 +357,7 @@ def why_not_enabled(model: Model[Any], state: Any, action: Action) -> str | None
 
 
 def describe_unknown_value(model: Model[Any], state: Any, action: Action) -> str | None:
+    """Describe the action's first field value that is outside its domain, or return None."""
     rule = model.rule_of(action)
     names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
     for name, domain in zip(names, () if rule is None else rule.domains(state), strict=False):

@@ -158,9 +158,9 @@ def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
         for action in actions
     }
     for name in ("", *sorted(set[str]().union(*labels.values()))):
-        rest = [action for action in attempts.best.actions if name not in labels[action]]
-        if not attempts.shortens(list(dict.fromkeys(rest))) and name:
-            attempts.shortens(rest)
+        remaining = [action for action in attempts.best.actions if name not in labels[action]]
+        if not attempts.shortens(list(dict.fromkeys(remaining))) and name:
+            attempts.shortens(remaining)
     if attempts.recovery:
         return
     random = Random(0)
@@ -178,6 +178,7 @@ def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
         subset = [
             each
             for each in dict.fromkeys(map(random.choice, alternatives))
+            # Drop about one action in seven, so that the attempts differ.
             if random.random() < 0.85
         ] or actions
         run = attempts.before(0)
@@ -201,6 +202,7 @@ def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
         or not isinstance(actor[0], str)
     ):
         return
+    # The last action's simplest equivalent of an earlier kind, or else that action itself.
     last, *_ = *_actions_of_earlier_kinds(model, attempts.best.state, actions[-1]), actions[-1]
     for start in reversed(range(len(actions))):
         enabled = model.enabled(attempts.before(start).state)
@@ -217,22 +219,22 @@ def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
 
 
 def _is_fault(attempts: ShrinkAttempts[W], action: Action) -> bool:
-    row = attempts.model.rule_of(action)
-    return row is not None and row.fault is not None
+    rule = attempts.model.rule_of(action)
+    return rule is not None and rule.fault is not None
 
 
 def _collapse_into_schedules(attempts: ShrinkAttempts[W]) -> None:
     """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
     model = attempts.model
-    for row in model.rules:
-        if not isinstance(row, Schedule) or row.domains(attempts.best.state):
+    for rule in model.rules:
+        if not isinstance(rule, Schedule) or rule.domains(attempts.best.state):
             continue
-        compound, position = row.action(), 0
+        compound, position = rule.action(), 0
         while position < len(actions := attempts.best.actions):
             run = attempts.before(position)
             state = run.state
             if run.try_step(compound) and not run.findings:
-                kinds = {type(small) for small, _ in model.transitions(state, compound)}
+                kinds = {type(substep) for substep, _ in model.transitions(state, compound)}
                 end = position
                 while end < len(actions) and type(actions[end]) in kinds:
                     end += 1

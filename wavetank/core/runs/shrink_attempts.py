@@ -23,24 +23,24 @@ def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
     It checks only ``invariant``, unless that fails only while recovery waits for the other
     ``eventually`` invariants.
     """
-    alone = Checker.of(run.model, (invariant,))
+    single_checker = Checker.of(run.model, (invariant,))
     liveness = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
     if invariant.kind is not Kind.EVENTUALLY or len(liveness) < 2:
-        return alone
-    replayed = Run(run.model, run.config, alone)
+        return single_checker
+    replayed = Run(run.model, run.config, single_checker)
     return (
-        alone
+        single_checker
         if replayed.follow(run.actions) or replayed.settle()
         else Checker.of(run.model, liveness)
     )
 
 
 class ShrinkAttempts(Generic[W]):
-    """Shrinker state: the ``best`` run that violates ``invariant``, and the ``count`` of runs
-    tried.
+    """Shrinker state: the ``best`` violating run, and the ``count`` of runs tried.
 
     A prefix shared with the best run is not executed again, and neither is a candidate that has
-    already failed. If ``recovers`` is set, each attempt ends with the recovery phase.
+    already failed to violate ``invariant``. If ``recovery`` is set, each attempt ends with the
+    recovery phase.
     """
 
     def __init__(
@@ -53,25 +53,25 @@ class ShrinkAttempts(Generic[W]):
         self.best, self.model, self.invariant = run, run.model, invariant
         self.recovery = invariant.kind is Kind.EVENTUALLY
         self.count = 0
-        self._on_progress, self._enough = on_progress, enough
+        self._on_progress, self._should_stop = on_progress, enough
         self._checker = _minimal_checker(run, invariant)
         self._start = Run(run.model, run.config, self._checker)
-        self._along: list[tuple[W, CheckerState]] = []
+        self._prefix_states: list[tuple[W, CheckerState]] = []
         self._failed: set[tuple[Action, ...]] = set()
 
     def before(self, position: int) -> Run[W]:
         """Return the best run up to the action at ``position``. Raises :class:`ShrinkTimeout`."""
-        if self._enough():
+        if self._should_stop():
             raise ShrinkTimeout
         run = Run.resume(self._start)
-        known = min(position, len(self._along))
+        known = min(position, len(self._prefix_states))
         if known:
-            run.state, run.readings = self._along[known - 1]
+            run.state, run.readings = self._prefix_states[known - 1]
             run.actions = self.best.actions[:known]
         for action in self.best.actions[known:position]:
             if run.findings or not run.try_step(action) or run.findings:
                 break
-            self._along.append((run.state, run.readings))
+            self._prefix_states.append((run.state, run.readings))
         return run
 
     def breaks(self, actions: Sequence[Action]) -> Run[W] | None:
@@ -79,18 +79,18 @@ class ShrinkAttempts(Generic[W]):
         candidate = tuple(actions)
         if candidate in self._failed:
             return None
-        run = self.before(self._in_common(actions))
-        if self._ends_broken(run, actions[len(run.actions) :]):
+        run = self.before(self._common_prefix_length(actions))
+        if self._ends_in_violation(run, actions[len(run.actions) :]):
             return run
         self._failed.add(candidate)
         return None
 
     def breaks_in(self, config: Any, actions: Sequence[Action]) -> Run[W] | None:
         """Run ``actions`` in another configuration; return the run if it violates the invariant."""
-        if self._enough():
+        if self._should_stop():
             raise ShrinkTimeout
         run = Run(self.model, config, self._checker)
-        return run if self._ends_broken(run, actions) else None
+        return run if self._ends_in_violation(run, actions) else None
 
     def shortens(self, actions: Sequence[Action]) -> bool:
         """Return whether ``actions`` give a shorter counterexample, and if so make it the best."""
@@ -104,19 +104,19 @@ class ShrinkAttempts(Generic[W]):
         """Make ``run`` the best run."""
         if run.config is not self.best.config:
             self._start = Run(self.model, run.config, self._checker)
-            self._along.clear()
+            self._prefix_states.clear()
             self._failed.clear()
-        del self._along[self._in_common(run.actions) :]
+        del self._prefix_states[self._common_prefix_length(run.actions) :]
         previous, self.best = self.best, run
         if len(run.actions) < len(previous.actions):
             self._on_progress(len(run.actions))
 
-    def _in_common(self, actions: Sequence[Action]) -> int:
+    def _common_prefix_length(self, actions: Sequence[Action]) -> int:
         best = self.best.actions
         limit = min(len(best), len(actions))
         return next((index for index in range(limit) if best[index] is not actions[index]), limit)
 
-    def _ends_broken(self, run: Run[W], actions: Sequence[Action]) -> bool:
+    def _ends_in_violation(self, run: Run[W], actions: Sequence[Action]) -> bool:
         self.count += 1
         if not run.findings and not run.follow(actions) and self.recovery:
             run.settle()

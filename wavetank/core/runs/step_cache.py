@@ -36,11 +36,11 @@ class StepCache:
 
         The same objects are returned each time, so that the steps after them are found again.
         """
-        whole = id(run.state), id(run.readings), None, key
-        known = self._known.get(whole) or ((run.state, run.readings), make())
+        cache_key = id(run.state), id(run.readings), None, key
+        entry = self._known.get(cache_key) or ((run.state, run.readings), make())
         if not self.is_frozen:
-            self._known[whole] = known
-        derived: T = known[1]
+            self._known[cache_key] = entry
+        derived: T = entry[1]
         return derived
 
     def enabled(self, row: Row[Any], state: Any) -> list[Action]:
@@ -55,8 +55,8 @@ class StepCache:
         """Take a step like :meth:`Run.take`. A step that violates an invariant is never cached."""
         before = run.state, run.readings
         key = id(run.state), id(run.readings), action
-        if known := self._known.get(key):
-            run.append(action, known[1], known[2], known[3])
+        if entry := self._known.get(key):
+            run.append(action, entry[1], entry[2], entry[3])
             return
         self.executed += 1
         if not run.take(row, action) and not self.is_frozen:

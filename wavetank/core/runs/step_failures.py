@@ -95,17 +95,18 @@ class _WatchdogState:
     - ``action``: the current step's action, or None between steps.
     - ``number``, ``small_steps``: the number of actions begun, and of small steps checked.
     - ``seen``: the sum of both at the last poll.
-    - ``computed``: the thread's CPU time in seconds when the step was first polled.
+    - ``cpu_at_first_poll``: the thread's CPU time in seconds when the step was first polled.
     - ``blocked_periods``: the number of periods since then that the step has spent waiting.
     - ``usage``: the thread's usage at the last poll.
     - ``period``: the seconds between polls, or 0 while no watchdog is active.
+    - ``watcher``: the callback of the innermost watchdog, which alone may poll.
     """
 
     action: Action | None = None
     number = 0
     small_steps = 0
     seen = -1
-    computed = 0.0
+    cpu_at_first_poll = 0.0
     blocked_periods = 0
     usage = ThreadUsage()
     period = 0.0
@@ -221,12 +222,12 @@ def _poll_step() -> None:
     _watchdog.usage = now
     if _watchdog.action is None or progress != _watchdog.seen:
         _watchdog.seen, _watchdog.blocked_periods = progress, 0
-        _watchdog.computed = now.cpu_seconds
+        _watchdog.cpu_at_first_poll = now.cpu_seconds
         return
     deadlines.clock.count_continuations()
     _watchdog.blocked_periods += _was_blocked(before, now)
-    computed = now.cpu_seconds - _watchdog.computed
-    if computed > 0.9 * _watchdog.period or _watchdog.blocked_periods >= MAX_BLOCKED_PERIODS:
+    cpu_used = now.cpu_seconds - _watchdog.cpu_at_first_poll
+    if cpu_used > 0.9 * _watchdog.period or _watchdog.blocked_periods >= MAX_BLOCKED_PERIODS:
         raise StepHangs(f"still running after {_watchdog.period:g} s")
 
 

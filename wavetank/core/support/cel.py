@@ -41,7 +41,7 @@ _BUILT_IN_FUNCTIONS = frozenset(
 
 
 def _is_sorted(items: list[Any]) -> bool:
-    return all(items[place] <= items[place + 1] for place in range(len(items) - 1))
+    return all(items[index] <= items[index + 1] for index in range(len(items) - 1))
 
 
 def _regex_find(text: str, pattern: str) -> str:

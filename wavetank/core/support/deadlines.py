@@ -95,7 +95,7 @@ class _AlarmState:
 
     def add(self, timer: _Timer) -> None:
         if not self.users:
-            self._take_over()
+            self._install_handler()
         self.users += 1
         self.timers.append(timer)
         self._arm()
@@ -105,22 +105,22 @@ class _AlarmState:
         self.users -= 1
         self._arm()
         if not self.users:
-            self._hand_back()
+            self._restore_handler()
 
-    def _take_over(self) -> None:
+    def _install_handler(self) -> None:
         delay, period = clock.set_alarm(0)
-        self.previous_handler = signal.signal(signal.SIGALRM, self._ring) or signal.SIG_DFL
-        previous = _Timer(clock.now() + delay, period, self._ring_previous)
+        self.previous_handler = signal.signal(signal.SIGALRM, self._on_alarm) or signal.SIG_DFL
+        previous = _Timer(clock.now() + delay, period, self._call_previous_handler)
         self.timers = [previous] if delay else []
 
-    def _hand_back(self) -> None:
+    def _restore_handler(self) -> None:
         clock.set_alarm(0)
         signal.signal(signal.SIGALRM, self.previous_handler)
         for timer in self.timers:  # only the previous owner's can be left
             clock.set_alarm(self._delay(timer), timer.period)
         self.timers = []
 
-    def _ring_previous(self) -> None:
+    def _call_previous_handler(self) -> None:
         if callable(self.previous_handler):
             self.previous_handler(signal.SIGALRM, None)
         elif self.previous_handler is signal.SIG_DFL:
@@ -134,7 +134,7 @@ class _AlarmState:
     def _arm(self) -> None:
         clock.set_alarm(min(map(self._delay, self.timers), default=0))
 
-    def _ring(self, _signal: int, _frame: FrameType | None) -> None:
+    def _on_alarm(self, _signal: int, _frame: FrameType | None) -> None:
         """Fire the earliest due timer. The alarm is set again first, because firing may raise."""
         now = clock.now()
         timer = min(self.timers, key=lambda each: each.due, default=None)

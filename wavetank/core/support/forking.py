@@ -54,8 +54,8 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
     with ExitStack() as stack:
         with defer_interrupts() as interrupts, suppress(OSError):
             for job in range(1, jobs):
-                child, reading = _start_child(partial(work, job))
-                pipes[job] = stack.enter_context(os.fdopen(reading, "rb"))
+                child, read_fd = _start_child(partial(work, job))
+                pipes[job] = stack.enter_context(os.fdopen(read_fd, "rb"))
                 stack.callback(_kill_child, child)
         if interrupts:
             raise KeyboardInterrupt
@@ -75,9 +75,9 @@ class ForkedCall(Generic[R]):
                 stop_watchdog()
             yield result
 
-        self._child, reading = _start_child(work)
+        self._child, read_fd = _start_child(work)
         register_cleanup(self._child)
-        self._pipe = os.fdopen(reading, "rb")
+        self._pipe = os.fdopen(read_fd, "rb")
 
     def fileno(self) -> int:
         """Return a descriptor that becomes readable when the call ends."""
@@ -115,9 +115,9 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
             resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
         return work()
 
-    child, reading = _start_child(limited)
+    child, read_fd = _start_child(limited)
     try:
-        yield from receive_results(reading)
+        yield from receive_results(read_fd)
     finally:
         _, status = os.waitpid(child, 0)
     if status:
@@ -126,22 +126,22 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
 
 def _start_child(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
     """Start a child that sends the items of ``work``. Return its process ID and its pipe."""
-    reading, writing = os.pipe()
+    read_fd, write_fd = os.pipe()
     try:
         child = os.fork()
     except OSError:
-        os.close(reading)
-        os.close(writing)
+        os.close(read_fd)
+        os.close(write_fd)
         raise
     if not child:
         try:
-            os.close(reading)
-            send_results(work, writing)
+            os.close(read_fd)
+            send_results(work, write_fd)
             os._exit(0)
         finally:
             os._exit(1)
-    os.close(writing)
-    return child, reading
+    os.close(write_fd)
+    return child, read_fd
 
 
 def _kill_child(child: int) -> None:

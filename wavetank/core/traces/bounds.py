@@ -20,8 +20,8 @@ MAX_COUNT = 10_000
 
 def check_config(model: Model[Any], config: Any, where: str) -> None:
     """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
-    names = {row.fault for row in model.rules if row.fault is not None}
-    _check_fields(config, model.config(), names, where, "$.config")
+    fault_names = {rule.fault for rule in model.rules if rule.fault is not None}
+    _check_fields(config, model.config(), fault_names, where, "$.config")
     kube = getattr(config, "kube", config)
     if "database-operator" in (getattr(kube, "controllers", None) or ()):
         _check_database_resources(kube.objects, where)

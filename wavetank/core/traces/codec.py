@@ -141,16 +141,16 @@ def _is_api_class(kind: Any) -> bool:
 def _build_api_object(kind: Any, data: Any, where: str, path: str) -> Any:
     """Build an API object with its defaults. ``kind`` is its class, or ``KubeObject`` for any."""
     try:
-        row = kind_from_type_meta(data, undefined=True)
-        struct = openapi.struct_name_of(data["apiVersion"], row.kind)
-        wrong = (
+        kind_entry = kind_from_type_meta(data, undefined=True)
+        struct = openapi.struct_name_of(data["apiVersion"], kind_entry.kind)
+        schema_error = (
             None
             if struct is None
             else next(openapi.validate_against_openapi(data, struct, strict=False), None)
         )
-        if wrong is not None:
-            raise BadInput(f"{where}: {path}.{wrong.field}: {wrong.message}")
-        obj = with_explicit_defaults(decode_object(data, row=row))
+        if schema_error is not None:
+            raise BadInput(f"{where}: {path}.{schema_error.field}: {schema_error.message}")
+        obj = with_explicit_defaults(decode_object(data, row=kind_entry))
     except Undecodable as error:
         raise BadInput(f"{where}: {f'{path}.{error.path}'.rstrip('.')}: {error.message}") from None
     if kind is not KubeObject and not isinstance(obj, kind):
@@ -217,22 +217,22 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
         name = data.get("kind")
         if name not in names:
             found = "the field is missing" if name is None else f"unknown {name!r}"
-            close = did_you_mean(name, names) if isinstance(name, str) else ""
+            suggestion = did_you_mean(name, names) if isinstance(name, str) else ""
             raise BadInput(
-                f"{where}: {path}.kind: {found}{close}; expected one of {', '.join(names)}"
+                f"{where}: {path}.kind: {found}{suggestion}; expected one of {', '.join(names)}"
             )
         rest = {key: value for key, value in data.items() if key != "kind"}
         return from_json_data(names[name], rest, where, path)
-    first: BadInput | None = None
+    first_error: BadInput | None = None
     for each in alternatives:
         if each is type(None):
             continue
         try:
             return from_json_data(each, data, where, path)
         except BadInput as error:
-            first = first or error
-    assert first is not None
-    raise first
+            first_error = first_error or error
+    assert first_error is not None
+    raise first_error
 
 
 def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:

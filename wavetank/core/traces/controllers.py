@@ -19,11 +19,11 @@ from wavetank.core.traces.trace_file import needed_extensions
 @contextmanager
 def only_needed_controllers(trace: Trace) -> Iterator[None]:
     """Hide the controllers that a trace does not name, unless its initial state has them."""
-    foreign = _unrelated_controllers(trace)
-    if foreign and trace.digests:
+    unrelated = _unrelated_controllers(trace)
+    if unrelated and trace.digests:
         start = model_named(trace.model).start(trace.config)
-        foreign = foreign if DriftDetector(trace).differs(0, start) else set()
-    with without_controllers(foreign):
+        unrelated = unrelated if DriftDetector(trace).differs(0, start) else set()
+    with without_controllers(unrelated):
         yield
 
 
@@ -46,6 +46,6 @@ def _unrelated_controllers(trace: Trace) -> set[str]:
     needs_none = not needed and bool(trace.digests)
     return {
         name
-        for name, place in locations.items()
-        if name not in acting and (needs_none or Path(place.rpartition(":")[0]).name in unneeded)
+        for name, location in locations.items()
+        if name not in acting and (needs_none or Path(location.rpartition(":")[0]).name in unneeded)
     }

@@ -78,7 +78,7 @@ def _objects_read_by_invariant(run: Run[Any], invariant: Invariant) -> tuple[str
         return ()
     plane = getattr(run.state, "plane", run.state)
     with recording_reads(plane, getattr(check, "__name__", invariant.name)) as names:
-        again = Run(run.model, run.config, Checker.of(run.model, (invariant,)))
-        if not again.findings and not again.follow(run.actions) and run.recovery is not None:
-            again.settle()
+        rerun = Run(run.model, run.config, Checker.of(run.model, (invariant,)))
+        if not rerun.findings and not rerun.follow(run.actions) and run.recovery is not None:
+            rerun.settle()
     return tuple(names)

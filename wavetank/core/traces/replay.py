@@ -89,6 +89,7 @@ def defect_of(trace: Trace) -> Defect | None:
 
 
 def _invariants_to_check(trace: Trace, model: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
+    """Return the trace's own invariant if ``only`` is set, else all that apply."""
     if only and trace.invariant in refinement_names(model):
         return (refinement_invariant(trace.invariant),)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
@@ -183,8 +184,8 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
         before = run.state
         run.step(action)
         if drifted is None:
-            whole = state_after(model, before, action) if run.findings else run.state
-            drifted = number if detector.differs(number, whole) else None
+            full_state = state_after(model, before, action) if run.findings else run.state
+            drifted = number if detector.differs(number, full_state) else None
         if run.findings:
             break
     if not run.findings and _is_liveness_trace(trace, model):
@@ -227,13 +228,13 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
             return
         before, findings = state, ()
         observed: list[Observation] = []
-        done: list[tuple[Action, Transition[Any]]] = []
+        substeps: list[tuple[Action, Transition[Any]]] = []
         try:
             with hang_watchdog(_watchdog_interval(trace)), running_step(action):
-                for small, transition in model.transitions(state, action):
+                for substep, transition in model.transitions(state, action):
                     record_progress()
-                    done.append((small, transition))
-                    readings, findings = checker.read(readings, state, small, transition)
+                    substeps.append((substep, transition))
+                    readings, findings = checker.read(readings, state, substep, transition)
                     state = transition.state
                     observed.extend(transition.observed)
                     if findings:
@@ -245,8 +246,8 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
             findings = (
                 Finding(placeholder_invariant(trace.invariant, description), trace.evidence),
             )
-        whole = Transition(state, tuple(observed))
-        yield ReplayStep(number, action, before, whole, findings, tuple(done))
+        combined = Transition(state, tuple(observed))
+        yield ReplayStep(number, action, before, combined, findings, tuple(substeps))
         if findings:
             return
     if _is_liveness_trace(trace, model):
@@ -325,16 +326,19 @@ def rebase_trace(trace: Trace) -> Trace | None:
     defect = defect_of(trace)
     model = model_named(trace.model)
     with put_back(defect):
-        for between in (0, 1, 2):
+        for max_filler_rounds in (0, 1, 2):
             checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
             run = Run(model, trace.config, checker)
             for action in trace.actions:
                 attempts = 0
-                while why_not_enabled(model, run.state, action) is not None and attempts < between:
+                while (
+                    why_not_enabled(model, run.state, action) is not None
+                    and attempts < max_filler_rounds
+                ):
                     attempts += 1
                     run.follow(_fault_free_steps(model, run.state))
-                possible = not run.findings and why_not_enabled(model, run.state, action) is None
-                if run.findings or (possible and run.step(action)):
+                is_enabled = not run.findings and why_not_enabled(model, run.state, action) is None
+                if run.findings or (is_enabled and run.step(action)):
                     break
             if not run.findings and _is_liveness_trace(trace, model):
                 run.settle(trace.loop)

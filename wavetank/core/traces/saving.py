@@ -49,18 +49,18 @@ class ProvisionalTraces:
 
     def __init__(self, folder: Path | None) -> None:
         self._folder = folder
-        self._made: set[Path] = set()
+        self._created_paths: set[Path] = set()
 
     def save(self, trace: Trace) -> None:
         """Save a provisional trace. A file that already existed is never deleted later."""
         if self._folder is not None:
             before = set(self._folder.glob("*.json"))
-            self._made |= set(save_traces((trace,), self._folder).saved) - before
+            self._created_paths |= set(save_traces((trace,), self._folder).saved) - before
 
     def give_way_to(self, traces: Sequence[Trace]) -> None:
         """Save the final traces and, if that succeeds, delete the other provisional ones."""
-        kept = save_traces(traces, self._folder)
-        for path in () if kept.complaint else self._made - set(kept.saved):
+        result = save_traces(traces, self._folder)
+        for path in () if result.complaint else self._created_paths - set(result.saved):
             path.unlink(missing_ok=True)
 
 

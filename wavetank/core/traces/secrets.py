@@ -69,10 +69,12 @@ class SecretRedactor:
             return attrs.evolve(config, kube=self.config(config.kube))
         if not any(isinstance(each, Secret) for each in config.objects):
             return config
-        objects = (self._object(o) if isinstance(o, Secret) else o for o in config.objects)
+        objects = (
+            self._redact_secret_object(o) if isinstance(o, Secret) else o for o in config.objects
+        )
         return attrs.evolve(config, objects=tuple(objects))
 
-    def _object(self, obj: Secret) -> Secret:
+    def _redact_secret_object(self, obj: Secret) -> Secret:
         annotations = FrozenMap(self._annotations(dict(obj.metadata.annotations)))
         rest = obj.rest
         if strings := rest.get("stringData"):
@@ -86,74 +88,78 @@ class SecretRedactor:
 
     def call(self, call: Call) -> Call:
         """Redact the Secrets and tokens in a request, and in the responses of its webhooks."""
-        is_of_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
-        call = self._body(call, is_of_secrets and call.method != "DELETE")
+        targets_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
+        call = self._redact_body(call, targets_secrets and call.method != "DELETE")
         body, path = without_tokens(call.body), without_tokens(call.path)
         if self._placeholders and _EVENTS_PATH.match(path) and (event := parse_json_object(body)):
-            redacted = self._copies(event)  # kopf, for one, posts log messages as Events
+            redacted = self._redact_free_text_fields(
+                event
+            )  # kopf, for one, posts log messages as Events
             body = body if redacted == event else json.dumps(redacted)
         if (body, path) != (call.body, call.path):
             call = attrs.evolve(call, body=body, path=path)
         if not call.webhooks:
             return call
-        replies = tuple(self._reply(each, is_of_secrets) for each in call.webhooks)
+        replies = tuple(self._redact_webhook_reply(each, targets_secrets) for each in call.webhooks)
         return attrs.evolve(call, webhooks=replies)
 
-    def _reply(self, reply: WebhookReply, is_of_secrets: bool) -> WebhookReply:
+    def _redact_webhook_reply(self, reply: WebhookReply, targets_secrets: bool) -> WebhookReply:
         body = reply.body
-        if body and (is_of_secrets or "Secret" in body or self._placeholders):
+        if body and (targets_secrets or "Secret" in body or self._placeholders):
             data = json.loads(body)
             if not isinstance(data, list):
-                redacted = self._embedded(data)
-            elif is_of_secrets:
-                redacted = [*map(self._patch_operation, data)]
+                redacted = self._redact_embedded_secrets(data)
+            elif targets_secrets:
+                redacted = [*map(self._redact_patch_operation, data)]
             else:
-                redacted = [*map(self._injected_copies, self._embedded(data))]
+                redacted = [*map(self._redact_injected_copies, self._redact_embedded_secrets(data))]
             body = body if redacted == data else json.dumps(redacted)
-        denial = reply.denial and json.dumps(self._messages(json.loads(reply.denial)))
-        warnings = tuple(map(self._messages, reply.warnings))
-        failure = self._messages(reply.failure)
+        denial = reply.denial and json.dumps(self._redact_strings(json.loads(reply.denial)))
+        warnings = tuple(map(self._redact_strings, reply.warnings))
+        failure = self._redact_strings(reply.failure)
         return attrs.evolve(
             reply, body=without_tokens(body), denial=denial, warnings=warnings, failure=failure
         )
 
-    def _injected_copies(self, operation: Any) -> Any:
+    def _redact_injected_copies(self, operation: Any) -> Any:
         """Redact the known values that a webhook's patch copies into another kind of object."""
         if not isinstance(operation, dict) or "value" not in operation:
             return operation
         is_free_text = not _FREE_TEXT_FIELDS.isdisjoint(str(operation.get("path")).split("/"))
-        redact = self._messages if is_free_text else self._copies
+        redact = self._redact_strings if is_free_text else self._redact_free_text_fields
         return {**operation, "value": redact(operation["value"])}
 
-    def _copies(self, data: Any) -> Any:
+    def _redact_free_text_fields(self, data: Any) -> Any:
         """Redact the known values in the fields of JSON data that accept any text."""
         if isinstance(data, list):
-            return [self._copies(each) for each in data]
+            return [self._redact_free_text_fields(each) for each in data]
         if not isinstance(data, dict) or data.get("kind") == "Secret":
             return data
         return {
-            key: self._messages(value) if key in _FREE_TEXT_FIELDS else self._copies(value)
+            key: self._redact_strings(value)
+            if key in _FREE_TEXT_FIELDS
+            else self._redact_free_text_fields(value)
             for key, value in data.items()
         }
 
-    def _messages(self, data: Any) -> Any:
+    def _redact_strings(self, data: Any) -> Any:
         """Redact each string of JSON data as free text."""
         if isinstance(data, dict):
-            return {key: self._messages(value) for key, value in data.items()}
+            return {key: self._redact_strings(value) for key, value in data.items()}
         if isinstance(data, list):
-            return [self._messages(each) for each in data]
+            return [self._redact_strings(each) for each in data]
         return self.free_text(data) if isinstance(data, str) and data else data
 
-    def _body(self, call: Call, is_secret: bool) -> Call:
+    def _redact_body(self, call: Call, is_secret: bool) -> Call:
         """Redact a write of a Secret, or any request whose body contains one."""
         if not call.body or not (is_secret or "Secret" in call.body):
             return call
         try:
             data = json.loads(call.body)
             if not is_secret:
-                redacted = self._embedded(data)
+                redacted = self._redact_embedded_secrets(data)
             elif isinstance(data, list):
-                redacted = [self._patch_operation(each) for each in data]
+                redacted = [self._redact_patch_operation(each) for each in data]
             else:
                 redacted = self._secret(data)
         except (ValueError, RecursionError):
@@ -179,22 +185,23 @@ class SecretRedactor:
             text = re.sub(pattern, lambda found: quoted[found[0]], text)
         return without_tokens(text)
 
-    def _embedded(self, data: Any) -> Any:
+    def _redact_embedded_secrets(self, data: Any) -> Any:
         if isinstance(data, list):
-            return [self._embedded(each) for each in data]
+            return [self._redact_embedded_secrets(each) for each in data]
         if not isinstance(data, dict):
             return data
         if data.get("kind") == "Secret" and ("data" in data or "stringData" in data):
             return self._secret(data)
-        return {key: self._embedded(value) for key, value in data.items()}
+        return {key: self._redact_embedded_secrets(value) for key, value in data.items()}
 
-    def _patch_operation(self, operation: Any) -> Any:
+    def _redact_patch_operation(self, operation: Any) -> Any:
         if not isinstance(operation, dict) or not isinstance(operation.get("path"), str):
             return self._values(operation)
         if "value" not in operation:
             return operation
         keys = [k.replace("~1", "/").replace("~0", "~") for k in operation["path"].split("/")[1:]]
         value = operation["value"]
+        # Nest the value at its path, redact that as a Secret, and take it out again.
         for key in reversed(keys):
             value = {key: value}
         value = self._secret(value)
@@ -219,9 +226,9 @@ class SecretRedactor:
     def _annotations(self, annotations: Any) -> Any:
         if not isinstance(annotations, dict):
             return self._values(annotations)
-        return {name: self._annotation(name, value) for name, value in annotations.items()}
+        return {name: self._redact_annotation(name, value) for name, value in annotations.items()}
 
-    def _annotation(self, name: str, value: Any) -> Any:
+    def _redact_annotation(self, name: str, value: Any) -> Any:
         if is_public_annotation(name) or name == "$patch":
             return value
         if (
@@ -261,6 +268,7 @@ class SecretRedactor:
                 parse_json_object(value.decode(errors="replace")) is not None
             )  # .dockerconfigjson
             text = f'{{"{REDACTED}":{number}}}' if is_object else f"{REDACTED}-{number}"
+            # Pad to the original length only for a large value.
             self._placeholders[value] = text.ljust(
                 len(value) * (len(value) >= _MIN_LENGTH_PRESERVED)
             )

@@ -107,8 +107,8 @@ def dump_trace(trace: Trace) -> str:
     lines = []
     for name, value in parts.items():
         if name in ("actions", "loop", "evidence") and value:
-            inside = ",\n".join("    " + json.dumps(item) for item in value)
-            lines.append(f"  {json.dumps(name)}: [\n{inside}\n  ]")
+            item_lines = ",\n".join("    " + json.dumps(item) for item in value)
+            lines.append(f"  {json.dumps(name)}: [\n{item_lines}\n  ]")
         else:
             lines.append(f"  {json.dumps(name)}: {json.dumps(value)}")
     text = "{\n" + ",\n".join(lines) + "\n}\n"
@@ -354,7 +354,7 @@ def trace_name(trace: Trace) -> str:
     Its parts are the model, the defect, the invariant and a digest of the configuration and
     actions.
     """
-    what = json.dumps(
+    identity = json.dumps(
         [
             trace.model,
             to_json_data(trace.config, terse=True),
@@ -362,8 +362,8 @@ def trace_name(trace: Trace) -> str:
             *([trace.machine.name, [c.text for c in trace.machine.calls]] if trace.machine else []),
         ]
     )
-    short = blake2b(what.encode(), digest_size=4).hexdigest()
-    parts = [trace.model, trace.defect, trace.invariant, short]
+    short_hash = blake2b(identity.encode(), digest_size=4).hexdigest()
+    parts = [trace.model, trace.defect, trace.invariant, short_hash]
     return "-".join(part for part in parts if part)
 
 
@@ -380,11 +380,11 @@ def save_trace(trace: Trace, folder: Path) -> Path:
                 "dataclasses, attrs classes, enums or named tuples that are defined at the top "
                 "level of a module"
             )
-    former = trace_name(trace).replace(
+    released_file_name = trace_name(trace).replace(
         f"-{trace.invariant}-", f"-{released_name(trace.invariant)}-"
     )
-    if _is_same_counterexample(folder / f"{former}.json", trace):
-        return folder / f"{former}.json"
+    if _is_same_counterexample(folder / f"{released_file_name}.json", trace):
+        return folder / f"{released_file_name}.json"
     try:
         folder.mkdir(parents=True, exist_ok=True)
         temporary = write_temporary(dump_trace(trace), folder)
@@ -411,12 +411,12 @@ def refresh_trace_digests(trace: Trace, path: Path) -> None:
 
 def replace_file(path: Path, text: str) -> None:
     """Replace a file's content atomically. Raises ``BadInput`` if it cannot be written."""
-    place = path.resolve()
+    target = path.resolve()
     try:
-        place.parent.mkdir(parents=True, exist_ok=True)
-        temporary = write_temporary(text, place.parent)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        temporary = write_temporary(text, target.parent)
         try:
-            temporary.replace(place)
+            temporary.replace(target)
         finally:
             temporary.unlink(missing_ok=True)
     except OSError as error:

@@ -94,7 +94,9 @@ def per_pod_metric(metric: str, target: int) -> Any:
 def with_owners(obj: Any, **owners: int) -> Any:
     """Return the object with ReplicaSet owner references. ``owners`` maps names to UID numbers."""
     references = tuple(
-        OwnerReference("ReplicaSet", name, Uid(f"uid-{nth:04}"), False, api_version="apps/v1")
-        for name, nth in owners.items()
+        OwnerReference(
+            "ReplicaSet", name, Uid(f"uid-{uid_number:04}"), False, api_version="apps/v1"
+        )
+        for name, uid_number in owners.items()
     )
     return with_metadata(obj, owner_references=references)

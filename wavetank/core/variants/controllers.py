@@ -166,7 +166,7 @@ def named_ports() -> KubeConfig:
         )
         for number in (8080, 9090)
     )
-    both = (ServicePort(80, "http", name="http"), ServicePort(81, name="plain"))
+    service_ports = (ServicePort(80, "http", name="http"), ServicePort(81, name="plain"))
     return _focused_config(
         (
             *DEPLOYMENT_CONTROLLERS,
@@ -175,7 +175,7 @@ def named_ports() -> KubeConfig:
             "pod-garbage-collector",
         ),
         old,
-        Service(ObjectMeta("web"), ServiceSpec(web.spec.template.labels, both)),
+        Service(ObjectMeta("web"), ServiceSpec(web.spec.template.labels, service_ports)),
         edits=(new, web),
         scales=(0, 2, 5),
         flags=FrozenMap({"max-endpoints-per-slice": 2}),
@@ -185,20 +185,20 @@ def named_ports() -> KubeConfig:
 def hpa_metrics() -> KubeConfig:
     """Autoscaling on high, on-target, low and missing metrics, beside a busier unrelated pod."""
     web = web_deployment(2)
-    enough, much, little, other = (
+    on_target, overloaded, underused, other = (
         with_pod_template(web, {f"{USAGE_ANNOTATION_PREFIX}requests": use})
         for use in ("105", "400", "40", "900")
     )
-    notes = other.spec.template.annotations
+    annotations = other.spec.template.annotations
     return _focused_config(
         (*DEPLOYMENT_CONTROLLERS, "horizontal-pod-autoscaler"),
-        enough,
+        on_target,
         web_autoscaler(metrics=(per_pod_metric("requests", 100),)),
         edits=(
-            much,
-            little,
+            overloaded,
+            underused,
             web,
-            Pod(ObjectMeta("other", annotations=notes), web.spec.template.spec),
+            Pod(ObjectMeta("other", annotations=annotations), web.spec.template.spec),
         ),
         scales=(0, 1, 6),
         nodes=3,
@@ -228,12 +228,14 @@ def daemonset_updates() -> KubeConfig:
     web = web_deployment().spec
     log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
     large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
-    first = FrozenMap({"kubernetes.io/hostname": "n1"})
+    on_first_node = FrozenMap({"kubernetes.io/hostname": "n1"})
     return _focused_config(
         ("daemonset-controller", "scheduler", "sets-garbage-collector"),
         log,
         edits=(
-            with_pod_template(log, node_name="n1", node_selector=first, containers=(large,)),
+            with_pod_template(
+                log, node_name="n1", node_selector=on_first_node, containers=(large,)
+            ),
             with_spec(
                 log,
                 update_strategy=DaemonSetUpdateStrategy(
@@ -252,9 +254,9 @@ def node_pool_changes() -> KubeConfig:
     """
     pool = FrozenMap({"pool": "web"})
     web = with_pod_template(web_deployment(2), node_selector=pool)
-    own = FrozenMap({"app": "log"})
-    template = with_metadata(web.spec.template, labels=own)
-    slowly = {
+    log_labels = FrozenMap({"app": "log"})
+    template = with_metadata(web.spec.template, labels=log_labels)
+    slow_scaling = {
         "stabilizationWindowSeconds": 30,
         "policies": [{"type": "Pods", "value": 1, "periodSeconds": 30}],
     }
@@ -268,8 +270,8 @@ def node_pool_changes() -> KubeConfig:
             "sets-garbage-collector",
         ),
         web,
-        DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(own), template)),
-        web_autoscaler(behavior=freeze({"scaleUp": slowly, "scaleDown": slowly})),
+        DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(log_labels), template)),
+        web_autoscaler(behavior=freeze({"scaleUp": slow_scaling, "scaleDown": slow_scaling})),
         web_pdb(min_available=1, rest=freeze({"unhealthyPodEvictionPolicy": "AlwaysAllow"})),
     )
     first, second = config.nodes

@@ -111,15 +111,17 @@ VARIANTS = Variants("etcd", _CONFIGS)
 
 def random_raft_config(random: Random) -> RaftConfig:
     """Return a random Raft configuration for etcd: size, options and faults."""
-    any_group, is_guarded = raft.random_group_config(random), random.random() < 0.5
+    random_group, guards_elections = raft.random_group_config(random), random.random() < 0.5
     return evolve(
         random.choice((_RAFT, _RAFT, LAGGING_GROUP, _FAULT_FREE)),
         members=random.choice((1, 2, 3, 3, 3, 5)),
-        terms=any_group.terms + 1,
-        pre_vote=is_guarded,
-        check_quorum=is_guarded,
-        max_inflight=any_group.max_inflight,
-        faults=random.choice((any_group.faults.discard("tear"), LAGGING_GROUP.faults, FrozenMap())),
+        terms=random_group.terms + 1,
+        pre_vote=guards_elections,
+        check_quorum=guards_elections,
+        max_inflight=random_group.max_inflight,
+        faults=random.choice(
+            (random_group.faults.discard("tear"), LAGGING_GROUP.faults, FrozenMap())
+        ),
     )
 
 

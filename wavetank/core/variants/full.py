@@ -12,12 +12,12 @@ from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
-_SMALL = KubeConfig(
+_ONE_NODE_CLUSTER = KubeConfig(
     nodes=(example_node("n1", "zone-a"),), objects=(web_deployment(),), api_servers=2
 )
 
-_BARE = evolve(
-    _SMALL,
+_ETCD_FOCUSED_CLUSTER = evolve(
+    _ONE_NODE_CLUSTER,
     api_servers=1,
     controllers=("deployment-controller", "replicaset-controller"),
     faults=FrozenMap(),
@@ -29,29 +29,35 @@ steps are etcd's.
 
 VARIANTS: Mapping[str, FullConfig] = {
     "maintenance": FullConfig(
-        _SMALL, works_behind=True, operator=OperatorConfig(("compaction", "defragmentation"))
+        _ONE_NODE_CLUSTER,
+        works_behind=True,
+        operator=OperatorConfig(("compaction", "defragmentation")),
     ),
-    "snapshots": FullConfig(_SMALL, LAGGING_GROUP, works_behind=True),
-    "slow watches": FullConfig(_SMALL, LAGGING_GROUP, stream_capacity=1),
+    "snapshots": FullConfig(_ONE_NODE_CLUSTER, LAGGING_GROUP, works_behind=True),
+    "slow watches": FullConfig(_ONE_NODE_CLUSTER, LAGGING_GROUP, stream_capacity=1),
     "one member": FullConfig(
-        _SMALL,
+        _ONE_NODE_CLUSTER,
         evolve(LAGGING_GROUP, members=1, terms=4, faults=FrozenMap({"crash": 3})),
         works_behind=True,
         operator=OperatorConfig(("compaction", "defragmentation"), 12),
     ),
     "power cuts": FullConfig(
-        _BARE,
+        _ETCD_FOCUSED_CLUSTER,
         evolve(LAGGING_GROUP, members=1, terms=32, snapshots=0, faults=FrozenMap({"crash": 24})),
         slow_applies=True,
         reboots=True,
     ),
     "slow applies": FullConfig(
-        evolve(_BARE, api_servers=2, controllers=(*_BARE.controllers, "reader")),
+        evolve(
+            _ETCD_FOCUSED_CLUSTER,
+            api_servers=2,
+            controllers=(*_ETCD_FOCUSED_CLUSTER.controllers, "reader"),
+        ),
         evolve(LAGGING_GROUP, members=2, terms=1, snapshots=0, faults=FrozenMap()),
         slow_applies=True,
     ),
     "members": FullConfig(
-        _SMALL, RECONFIGURED_GROUP, operator=OperatorConfig(("members", "leader"), 12)
+        _ONE_NODE_CLUSTER, RECONFIGURED_GROUP, operator=OperatorConfig(("members", "leader"), 12)
     ),
 }
 """The variants, by name."""
@@ -65,7 +71,9 @@ def random_config(random: Random) -> FullConfig:
         objects=(web_deployment(random.randint(1, 3)),),
         api_servers=random.randint(1, 3),
         watch_window=random.choice((8, base.kube.watch_window)),
-        faults=FrozenMap({name: n for name, n in _SMALL.faults.items() if random.random() < 0.5}),
+        faults=FrozenMap(
+            {name: n for name, n in _ONE_NODE_CLUSTER.faults.items() if random.random() < 0.5}
+        ),
     )
     return evolve(
         base,

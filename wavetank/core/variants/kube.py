@@ -67,9 +67,9 @@ FREQUENT_FAULTS = FrozenMap(
 """Higher limits for faults that the default configuration allows once or not at all."""
 
 
-def _pdb(name: str, **bound: Any) -> PodDisruptionBudget:
+def _pdb(name: str, **limit: Any) -> PodDisruptionBudget:
     return PodDisruptionBudget(
-        ObjectMeta(name), PodDisruptionBudgetSpec(LabelSelector(WEB), **bound)
+        ObjectMeta(name), PodDisruptionBudgetSpec(LabelSelector(WEB), **limit)
     )
 
 
@@ -225,16 +225,18 @@ def statefulset_and_daemonset() -> KubeConfig:
 
 def jobs() -> KubeConfig:
     """Jobs whose pods succeed or fail, a CronJob, and cleanup of finished Jobs."""
-    twice = JobSpec(parallelism=2, completions=3, backoff_limit=2, ttl_seconds_after_finished=60)
-    numbered = JobSpec(parallelism=2, completions=2, completion_mode="Indexed")
-    tick = CronJobSpec(
+    parallel_job = JobSpec(
+        parallelism=2, completions=3, backoff_limit=2, ttl_seconds_after_finished=60
+    )
+    indexed_job = JobSpec(parallelism=2, completions=2, completion_mode="Indexed")
+    cron_spec = CronJobSpec(
         "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
     )
     return KubeConfig(
         objects=(
-            batch_job(twice),
-            batch_job(numbered, "numbered"),
-            CronJob(ObjectMeta("tick"), tick),
+            batch_job(parallel_job),
+            batch_job(indexed_job, "numbered"),
+            CronJob(ObjectMeta("tick"), cron_spec),
         ),
         max_user_operations=6,
         faults=FREQUENT_FAULTS,

@@ -28,14 +28,14 @@ def build_object(kind: str, name: str, **said: Any) -> Any:
     """Build an object of this kind. Labels, annotations and owner references go into its
     metadata.
     """
-    row = KINDS[kind]
+    kind_entry = KINDS[kind]
     metadata: dict[str, Any] = {"name": name} | {
         key: said.pop(key, {}) for key in ("labels", "annotations")
     }
     metadata["ownerReferences"] = said.pop("ownerReferences", [])
-    if row.namespaced:
+    if kind_entry.namespaced:
         metadata["namespace"] = "default"
-    return with_explicit_defaults(decode(row.cls, {"metadata": metadata, **said}))
+    return with_explicit_defaults(decode(kind_entry.cls, {"metadata": metadata, **said}))
 
 
 def _pod(name: str, *containers: Mapping[str, Any], **spec: Any) -> Pod:
@@ -81,9 +81,13 @@ def container_lifecycle() -> KubeConfig:
     sidecar = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
     limit = {"limits": {"memory": "256Mi"}}
     leak = {"name": "leak", "image": "leak:1", "resources": limit}
-    deaf = {"name": "deaf", "image": "late:1", "livenessProbe": _tcp_probe(9090, periodSeconds=20)}
-    waits = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 12"]}}}
-    graceful = {"name": "calm", "image": "unknown:1", "lifecycle": waits}
+    wrong_probe_port = {
+        "name": "deaf",
+        "image": "late:1",
+        "livenessProbe": _tcp_probe(9090, periodSeconds=20),
+    }
+    slow_pre_stop = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 12"]}}}
+    graceful = {"name": "calm", "image": "unknown:1", "lifecycle": slow_pre_stop}
     once, fails = {"name": "once", "image": "once:1"}, {"name": "fails", "image": "fails:1"}
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
@@ -94,7 +98,7 @@ def container_lifecycle() -> KubeConfig:
             _pod("late", late, once, restartPolicy="OnFailure"),
             _pod("fails", fails, once, restartPolicy="Never"),
             _pod("stuck", once, initContainers=[fails], restartPolicy="OnFailure"),
-            _pod("deaf", deaf),
+            _pod("deaf", wrong_probe_port),
             _pod("dead", once, initContainers=[fails], restartPolicy="Never"),
         ),
         behaviours=FrozenMap(
@@ -119,7 +123,7 @@ def missing_pod_dependencies() -> KubeConfig:
     One is a static pod, which runs regardless of the API server.
     """
     site = {"name": "site", "configMap": {"name": "site"}}
-    reads = {
+    env_reader = {
         "name": "web",
         "image": "web:1",
         "env": [{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "key", "key": "key"}}}],
@@ -128,7 +132,7 @@ def missing_pod_dependencies() -> KubeConfig:
             {"configMapRef": {"name": "given"}},
         ],
     }
-    shows = {
+    volume_reader = {
         "name": "show",
         "image": "web:1",
         "volumeMounts": [
@@ -136,12 +140,15 @@ def missing_pod_dependencies() -> KubeConfig:
             {"name": "ca", "mountPath": "/ca"},
         ],
     }
-    flushes = {"preStop": {"sleep": {"seconds": 15}}}
+    slow_pre_stop = {"preStop": {"sleep": {"seconds": 15}}}
     size = {"requests": {"storage": "1Gi"}}
     claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": size}
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
     later = {"name": "later", "persistentVolumeClaim": {"claimName": "later"}}
-    roots = {"name": "ca", "projected": {"sources": [{"configMap": {"name": "kube-root-ca.crt"}}]}}
+    root_ca_volume = {
+        "name": "ca",
+        "projected": {"sources": [{"configMap": {"name": "kube-root-ca.crt"}}]},
+    }
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
@@ -149,9 +156,11 @@ def missing_pod_dependencies() -> KubeConfig:
             build_object("ConfigMap", "site", data={"colour": "red"}),
             build_object("StorageClass", "fast", provisioner="disks.example.com"),
             build_object("PersistentVolumeClaim", "data", spec=claim),
-            _pod("db", {"name": "db", "image": "db:1", "lifecycle": flushes}, volumes=[volume]),
-            _pod("web", reads),
-            _pod("show", shows, volumes=[site, roots]),
+            _pod(
+                "db", {"name": "db", "image": "db:1", "lifecycle": slow_pre_stop}, volumes=[volume]
+            ),
+            _pod("web", env_reader),
+            _pod("show", volume_reader, volumes=[site, root_ca_volume]),
             _pod("later", {"name": "db", "image": "db:1"}, volumes=[later]),
             _pod("new", {"name": "new", "image": "web:missing"}),
         ),
@@ -218,10 +227,13 @@ def pod_completion() -> KubeConfig:
 
     Some images have a known behaviour and others do not.
     """
-    sleeps = {"sleep": {"seconds": 6}}
+    sleep_hook = {"sleep": {"seconds": 6}}
     mesh = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
-    slow = mesh | {"startupProbe": _tcp_probe(periodSeconds=5), "lifecycle": {"preStop": sleeps}}
-    once = {"name": "once", "image": "once:1", "lifecycle": {"postStart": sleeps}}
+    slow_sidecar = mesh | {
+        "startupProbe": _tcp_probe(periodSeconds=5),
+        "lifecycle": {"preStop": sleep_hook},
+    }
+    once = {"name": "once", "image": "once:1", "lifecycle": {"postStart": sleep_hook}}
     other = {"name": "other", "image": "unknown:1", "readinessProbe": _tcp_probe()}
     hangs = {"name": "hangs", "image": "hangs:1", "livenessProbe": _tcp_probe(periodSeconds=5)}
     brief = _pod("brief", other, activeDeadlineSeconds=60, terminationGracePeriodSeconds=10)
@@ -229,11 +241,11 @@ def pod_completion() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler",),
         objects=(
-            _pod("known", once, initContainers=[slow], restartPolicy="Never"),
+            _pod("known", once, initContainers=[slow_sidecar], restartPolicy="Never"),
             _pod(
                 "other",
                 other,
-                initContainers=[slow | {"image": "unknown:1"}],
+                initContainers=[slow_sidecar | {"image": "unknown:1"}],
                 restartPolicy="OnFailure",
             ),
             _pod("hangs", hangs, restartPolicy="OnFailure", activeDeadlineSeconds=70),

@@ -127,9 +127,9 @@ def build_ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | s
     Paths are prefixes; ``= /cart`` is an exact match.
     """
 
-    def backend(to: str, port: int | str) -> FrozenMap[str, Any]:
+    def backend(service: str, port: int | str) -> FrozenMap[str, Any]:
         port_field = FrozenMap({"number" if isinstance(port, int) else "name": port})
-        return FrozenMap({"service": FrozenMap({"name": to, "port": port_field})})
+        return FrozenMap({"service": FrozenMap({"name": service, "port": port_field})})
 
     rules = tuple(
         FrozenMap(
@@ -142,10 +142,10 @@ def build_ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | s
                                 {
                                     "path": path.removeprefix("= "),
                                     "pathType": "Exact" if path.startswith("= ") else "Prefix",
-                                    "backend": backend(*to),
+                                    "backend": backend(*service),
                                 }
                             )
-                            for path, to in paths.items()
+                            for path, service in paths.items()
                         )
                     }
                 ),

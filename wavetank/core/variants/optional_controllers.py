@@ -121,7 +121,7 @@ def volumes() -> KubeConfig:
     claim_spec = {"accessModes": [*READ_WRITE_ONCE], "resources": {"requests": {"storage": "1Gi"}}}
     template = {"metadata": {"name": "data"}, "spec": claim_spec}
     web = web_deployment().spec
-    numbered = StatefulSetSpec(
+    set_spec = StatefulSetSpec(
         1,
         LabelSelector(WEB),
         web.template,
@@ -141,7 +141,7 @@ def volumes() -> KubeConfig:
             _claim("new", GIB, "soon"),
             _pod_with_claim("old", "old"),
             _pod_with_claim("new", "new"),
-            StatefulSet(ObjectMeta("web"), numbered),
+            StatefulSet(ObjectMeta("web"), set_spec),
         ),
         faults=_faults(cut_node=2, crash_node=2),
         max_user_operations=8,
@@ -184,17 +184,17 @@ def _job_with_exit_codes(spec: JobSpec, name: str, code: str, **pod: Any) -> Any
 
 def job_failures() -> KubeConfig:
     """Jobs whose pods exceed the backoff limit, exit with a non-retriable code, or never finish."""
-    final = PodFailurePolicyRule("FailJob", OnExitCodes(values=(42,)))
+    fail_job_rule = PodFailurePolicyRule("FailJob", OnExitCodes(values=(42,)))
     disrupted = (OnPodCondition("DisruptionTarget"),)
-    evicted = PodFailurePolicyRule("Ignore", on_pod_conditions=disrupted)
-    policy = PodFailurePolicy((evicted, final))
-    late = JobSpec(active_deadline_seconds=100)
+    ignore_disruption_rule = PodFailurePolicyRule("Ignore", on_pod_conditions=disrupted)
+    policy = PodFailurePolicy((ignore_disruption_rule, fail_job_rule))
+    with_deadline = JobSpec(active_deadline_seconds=100)
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
             _job_with_exit_codes(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
             _job_with_exit_codes(JobSpec(pod_failure_policy=policy), "final", "42"),
-            _job_with_exit_codes(late, "hangs", NEVER_EXITS),
+            _job_with_exit_codes(with_deadline, "hangs", NEVER_EXITS),
             _job_with_exit_codes(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
         ),
         controllers=JOB_CONTROLLERS,
@@ -207,14 +207,14 @@ def job_failures() -> KubeConfig:
 
 def indexed_jobs() -> KubeConfig:
     """Indexed Jobs with failing indexes and a success policy, which are also suspended."""
-    skipped = PodFailurePolicyRule("FailIndex", OnExitCodes("NotIn", (1,)))
+    fail_index_rule = PodFailurePolicyRule("FailIndex", OnExitCodes("NotIn", (1,)))
     per_index = JobSpec(
         2,
         3,
         completion_mode="Indexed",
         backoff_limit_per_index=1,
         max_failed_indexes=1,
-        pod_failure_policy=PodFailurePolicy((skipped,)),
+        pod_failure_policy=PodFailurePolicy((fail_index_rule,)),
     )
     with_success_policy = JobSpec(
         2,
@@ -263,7 +263,7 @@ def update_strategies() -> KubeConfig:
     """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
     template = web_deployment().spec.template
     two_at_a_time = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(1, 2))
-    numbered = StatefulSetSpec(
+    set_spec = StatefulSetSpec(
         3,
         LabelSelector(WEB),
         template,
@@ -284,14 +284,14 @@ def update_strategies() -> KubeConfig:
     )
     n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
     dedicated = NodeSpec(taints=(Taint("dedicated", "db", "NoSchedule"),))
-    all_at_once = evolve(numbered, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
+    on_delete = evolve(set_spec, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
     return KubeConfig(
         nodes=(n1, n2, Node(n3.metadata, dedicated, n3.status)),
         objects=(
-            StatefulSet(ObjectMeta("web"), numbered),
+            StatefulSet(ObjectMeta("web"), set_spec),
             DaemonSet(ObjectMeta("log"), daemon),
         ),
-        edits=(StatefulSet(ObjectMeta("web"), all_at_once),),
+        edits=(StatefulSet(ObjectMeta("web"), on_delete),),
         faults=_faults(unwell_pod=4),
         max_user_operations=8,
         rare_user_operations=True,
@@ -380,11 +380,11 @@ def garbage_collection() -> KubeConfig:
 
 def database_slow_termination() -> KubeConfig:
     """A database whose pods run and terminate slowly, beside a pod without an owner."""
-    stranger = Pod(ObjectMeta("stranger"), web_deployment(1).spec.template.spec)
+    unowned_pod = Pod(ObjectMeta("stranger"), web_deployment(1).spec.template.spec)
     return evolve(
         database_operator(),
         nodes=(example_node("n1", "zone-a"),),
-        objects=(new_database("db", 2, 1), stranger),
+        objects=(new_database("db", 2, 1), unowned_pod),
         edits=(new_database("db", 1, 1),),
         controllers=("database-operator", "scheduler"),
     )

@@ -22,18 +22,22 @@ def _replication_with(**changes: Any) -> RaftConfig:
 
 
 _PRE_VOTE_AND_CHECK_QUORUM = {"pre_vote": True, "check_quorum": True}
-_LOSSY = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
+_LOSSY_NETWORK_FAULTS = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
 _FEW_FAULTS = FrozenMap({"crash": 1, "cut": 1})
 OUTAGES = FrozenMap({"crash": 2, "cut": 3, "drop": 64, "duplicate": 2, "reorder": 2})
 """Fault limits high enough to drop every message to a member while it is partitioned."""
 
-_LEFT_BEHIND = _replication_with(
+_LAGGING_FOLLOWER = _replication_with(
     terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES
 )
 
 _CONFIGS = {
-    "replication": _replication_with(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
-    "one-leader": _replication_with(terms=1, proposals=8, snapshots=6, reads=8, faults=_LOSSY),
+    "replication": _replication_with(
+        entries_max=2, faults=_LOSSY_NETWORK_FAULTS.update({"crash": 2, "tear": 1})
+    ),
+    "one-leader": _replication_with(
+        terms=1, proposals=8, snapshots=6, reads=8, faults=_LOSSY_NETWORK_FAULTS
+    ),
     "membership": _replication_with(
         members=2,
         learners=1,
@@ -54,9 +58,14 @@ _CONFIGS = {
         terms=2,
         faults=_FEW_FAULTS,
     ),
-    "snapshots": _replication_with(snapshots=6, proposals=8, terms=3, faults=_LOSSY),
+    "snapshots": _replication_with(snapshots=6, proposals=8, terms=3, faults=_LOSSY_NETWORK_FAULTS),
     "slow-learners": _replication_with(
-        members=1, learners=2, snapshots=12, proposals=16, max_inflight=2, faults=_LOSSY
+        members=1,
+        learners=2,
+        snapshots=12,
+        proposals=16,
+        max_inflight=2,
+        faults=_LOSSY_NETWORK_FAULTS,
     ),
     "one-learner": _replication_with(
         members=1,
@@ -68,12 +77,14 @@ _CONFIGS = {
     "transfers": _replication_with(
         learners=1, transfers=4, forgets=2, terms=2, **_PRE_VOTE_AND_CHECK_QUORUM
     ),
-    "reads": _replication_with(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
+    "reads": _replication_with(
+        reads=10, terms=2, minority_stays_down=True, faults=_LOSSY_NETWORK_FAULTS
+    ),
     "lease-reads": _replication_with(
         reads=6, check_quorum=True, read_only=ReadOnlyOption.LEASE_BASED, clock_skew=1
     ),
     "pre-votes": _replication_with(
-        clock_skew=2, faults=_LOSSY.set("break", 2), **_PRE_VOTE_AND_CHECK_QUORUM
+        clock_skew=2, faults=_LOSSY_NETWORK_FAULTS.set("break", 2), **_PRE_VOTE_AND_CHECK_QUORUM
     ),
     "asynchronous-writes": _replication_with(async_storage_writes=True, snapshots=3, terms=3),
     "asynchronous-elections": _replication_with(
@@ -85,7 +96,7 @@ _CONFIGS = {
         snapshots=12,
         proposals=16,
         async_storage_writes=True,
-        faults=FrozenMap(dict.fromkeys(_LOSSY, 10)),
+        faults=FrozenMap(dict.fromkeys(_LOSSY_NETWORK_FAULTS, 10)),
     ),
     "asynchronous-snapshots": _replication_with(
         members=1,
@@ -166,9 +177,9 @@ _CONFIGS = {
     "torn-writes": _replication_with(
         members=1, learners=1, terms=8, proposals=16, faults=FrozenMap({"tear": 6})
     ),
-    "lagging-follower": _LEFT_BEHIND,
-    "lagging-follower-async-writes": evolve(_LEFT_BEHIND, async_storage_writes=True),
-    "silent-learner": evolve(_LEFT_BEHIND, members=1, learners=1, check_quorum=True),
+    "lagging-follower": _LAGGING_FOLLOWER,
+    "lagging-follower-async-writes": evolve(_LAGGING_FOLLOWER, async_storage_writes=True),
+    "silent-learner": evolve(_LAGGING_FOLLOWER, members=1, learners=1, check_quorum=True),
     "reads-and-transfers-in-reconfiguration": _replication_with(
         terms=8,
         changes=8,
@@ -200,8 +211,9 @@ def random_group_config(random: Random) -> RaftConfig:
     Torn writes are never combined with membership changes, because that is anomaly W5.
     """
 
-    def some(most: int, chance: float = 0.4) -> int:
-        return random.randint(1, most) if random.random() < chance else 0
+    # Return a number from 1 to the maximum with probability ``chance``, and otherwise 0.
+    def some(maximum: int, chance: float = 0.4) -> int:
+        return random.randint(1, maximum) if random.random() < chance else 0
 
     changes, check_quorum = some(6), bool(some(1, 0.5))
     faults = {name: some(4, 0.5) for name in REPLICATION_ONLY_CONFIG.faults}

@@ -12,6 +12,8 @@ from attrs import frozen
 
 @frozen
 class _Choice:
+    """An unresolved choice: its ``tag`` (``!or`` or ``!some``) and the values to choose from."""
+
     tag: str
     among: list[Any]
 

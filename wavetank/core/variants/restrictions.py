@@ -58,7 +58,7 @@ CUSTOM_FAULT_LIMIT = 1
 
 def fault_labels(model: Model[Any]) -> list[str]:
     """Return the names of a model's faults, sorted."""
-    return sorted({fault_label(row.fault) for row in model.rules if row.fault})
+    return sorted({fault_label(rule.fault) for rule in model.rules if rule.fault})
 
 
 def fault_named(model: Model[Any], name: str) -> str:
@@ -66,10 +66,12 @@ def fault_named(model: Model[Any], name: str) -> str:
 
     The name of the budget and the name of any action that uses it are accepted.
     """
-    rows = [(row.name, row.fault) for row in model.rules if row.fault]
-    known = {snake_case(action): fault for action, fault in rows}
+    fault_rules = [(rule.name, rule.fault) for rule in model.rules if rule.fault]
+    known = {snake_case(action): fault for action, fault in fault_rules}
     known |= {
-        label: fault for _, fault in rows for label in (snake_case(fault), fault_label(fault))
+        label: fault
+        for _, fault in fault_rules
+        for label in (snake_case(fault), fault_label(fault))
     }
     if (fault := known.get(snake_case(str(name)))) is None:
         raise BadInput(
@@ -121,12 +123,14 @@ def with_cluster_config(config: Any, **changes: Any) -> Any:
     return evolve(config, kube=evolve(config.kube, **changes))
 
 
-def fault_owner(model: Model[Any], config: Any, fault: str) -> str:
+def fault_budget_field(model: Model[Any], config: Any, fault: str) -> str:
     """Return the field of ``config`` that holds a fault's budget; "" for ``config`` itself."""
     if hasattr(config, "faults"):
         return ""
-    of_raft = any(row.fault == fault and row.name.startswith("raft.") for row in model.rules)
-    return "kube" if hasattr(config, "kube") and not of_raft else "raft"
+    is_raft_fault = any(
+        rule.fault == fault and rule.name.startswith("raft.") for rule in model.rules
+    )
+    return "kube" if hasattr(config, "kube") and not is_raft_fault else "raft"
 
 
 def fault_limits(config: Any) -> dict[str, int]:
@@ -166,7 +170,9 @@ class Restrictions:
             config = _with_custom_faults(model, config, custom_limit)
         changes: dict[str, Any] = {}
         if self.max_user_operations is not None:
-            changes["max_user_operations"] = _count("max_user_operations", self.max_user_operations)
+            changes["max_user_operations"] = _validated_count(
+                "max_user_operations", self.max_user_operations
+            )
         if self.user_operations is not None:
             names = self.user_operations
             names = parse_names(names) if isinstance(names, str) else names
@@ -177,8 +183,8 @@ class Restrictions:
         if not changes and not self.start_converged:
             return config
         if cluster_config(config) is None:
-            what = "user operations" if changes else "pods to converge"
-            raise BadInput(f"the {model.name} model has no {what}; use kube, network or full")
+            missing = "user operations" if changes else "pods to converge"
+            raise BadInput(f"the {model.name} model has no {missing}; use kube, network or full")
         config = with_cluster_config(config, **changes)
         if self.start_converged:
             cold = with_cluster_config(config, warm_up=0)
@@ -189,7 +195,7 @@ class Restrictions:
 UNRESTRICTED = Restrictions()
 
 
-def _count(name: str, value: Any) -> int:
+def _validated_count(name: str, value: Any) -> int:
     if type(value) is not int or not 0 <= value <= MAX_COUNT:
         raise BadInput(f"{name}={value!r}: expected a number from 0 to {MAX_COUNT}")
     return value
@@ -208,10 +214,12 @@ def _with_custom_faults(model: Model[Any], config: Any, limit: int) -> Any:
 def _with_faults(model: Model[Any], config: Any, limits: Mapping[str, int]) -> Any:
     if not isinstance(limits, Mapping):
         raise BadInput('faults: expected a maximum for each fault, as in {"crash_node": 1}')
-    wanted = {fault_named(model, name): _count(name, count) for name, count in limits.items()}
+    wanted = {
+        fault_named(model, name): _validated_count(name, count) for name, count in limits.items()
+    }
 
     def limited(part: Any, field: str) -> Any:
-        own = {f: n for f, n in wanted.items() if fault_owner(model, config, f) == field}
+        own = {f: n for f, n in wanted.items() if fault_budget_field(model, config, f) == field}
         custom = custom_faults(model) if field != "raft" else ()
         return evolve(part, faults=FrozenMap(dict.fromkeys((*part.faults, *custom), 0) | own))
 

@@ -43,7 +43,7 @@ def config_in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
     It has no faults and no user operations unless ``changes`` adds them.
     """
     nodes = tuple(example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(zones, 1))
-    quiet = KubeConfig(
+    base = KubeConfig(
         nodes,
         objects=objects,
         images=(),
@@ -52,7 +52,7 @@ def config_in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
         faults=FrozenMap(),
         controllers=DEFAULT_CONTROLLERS,
     )
-    return evolve(quiet, **changes)
+    return evolve(base, **changes)
 
 
 def pod_affinity() -> KubeConfig:

@@ -69,7 +69,11 @@ F = TypeVar("F", bound=TranslateFunction)
 
 @frozen
 class Adapter:
-    """A registered adapter: its function ``translate`` and its ``terms``."""
+    """A registered adapter.
+
+    - ``translate``: the adapter's function.
+    - ``terms``: pairs of a phrase in findings and its equivalent for the custom kind.
+    """
 
     translate: TranslateFunction
     terms: tuple[tuple[str, str], ...]

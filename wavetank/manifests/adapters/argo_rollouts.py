@@ -159,22 +159,34 @@ def _check_services(
             yield from _report_missing_reference(resource, inputs, path, "Service")
             continue
         selector, extra = service.get("spec.selector", {}), resource.get(extra_path, {})
-        own = {k: v for k, v in selector.items() if k != HASH_LABEL and extra.get(k) != v}
-        if wrong := [f"{key}={value}" for key, value in own.items() if labels.get(key) != value]:
-            why = f"names Service {name}, which selects {wrong[0]}, a label that its pods lack"
+        fixed_selector = {
+            k: v for k, v in selector.items() if k != HASH_LABEL and extra.get(k) != v
+        }
+        if mismatched := [
+            f"{key}={value}" for key, value in fixed_selector.items() if labels.get(key) != value
+        ]:
+            why = f"names Service {name}, which selects {mismatched[0]}, a label that its pods lack"
             yield invalid_spec_problem(
                 path, why, "make the Service's selector match the pod template"
             )
-        elif added := [k for k, v in selector.items() if k != HASH_LABEL and labels.get(k) != v]:
+        elif version_labels := [
+            k for k, v in selector.items() if k != HASH_LABEL and labels.get(k) != v
+        ]:
             source = extra_path.split(".")[-2]
             why = (
-                f"names Service {name}, which selects {added[0]}={selector[added[0]]}, a label "
+                f"names Service {name}, which selects "
+                f"{version_labels[0]}={selector[version_labels[0]]}, a label "
                 f"that is in {source} but not in the pod template"
             )
-            fix = f"remove {added[0]} from the Service's selector; Argo selects the version itself"
+            fix = (
+                f"remove {version_labels[0]} from the Service's "
+                f"selector; Argo selects the version itself"
+            )
             yield invalid_spec_problem(path, why, fix)
-        if own != selector:  # the controller moves these labels from one version to the next
-            spec = {**service.get("spec", {}), "selector": own or labels}
+        if (
+            fixed_selector != selector
+        ):  # the controller moves these labels from one version to the next
+            spec = {**service.get("spec", {}), "selector": fixed_selector or labels}
             yield Replace(service, {**service.data, "spec": spec})
 
 
@@ -207,14 +219,14 @@ def _check_analysis_args(
     resource: Resource, path: str, templates: list[Resource]
 ) -> Iterator[Problem]:
     declared = [(each, arg) for each in templates for arg in each.items("spec.args")]
-    given = {resource.get(f"{each}.name") for each in resource.items(f"{path}.args")} | {
+    args_with_value = {resource.get(f"{each}.name") for each in resource.items(f"{path}.args")} | {
         each.get(f"{arg}.name")
         for each, arg in declared
         if each.get(f"{arg}.value") is not None or each.get(f"{arg}.valueFrom")
     }
     if len(templates) == len(resource.items(f"{path}.templates")):  # another may have the value
         for each, arg in declared:
-            if (name := each.get(f"{arg}.name")) not in given:
+            if (name := each.get(f"{arg}.name")) not in args_with_value:
                 why = f"gives no value to the argument {name} of {each.kind} {each.name}"
                 yield invalid_spec_problem(path, why, f"add {name} to the args of the analysis")
     if path == f"{CANARY}.analysis":  # a background analysis ends with the update
@@ -229,12 +241,12 @@ def _check_analysis_args(
 
 
 def _check_ingress(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
-    for router, one, many in _INGRESS_ROUTER_FIELDS:
+    for router, single_field, list_field in _INGRESS_ROUTER_FIELDS:
         field = f"{TRAFFIC_ROUTING_PATH}.{router}"
         service = resource.get(f"{field}.rootService", "") or resource.get(
             f"{CANARY}.stableService", ""
         )
-        for path in (f"{field}.{one}", *resource.items(f"{field}.{many}")):
+        for path in (f"{field}.{single_field}", *resource.items(f"{field}.{list_field}")):
             if not (service and (name := resource.get(path, ""))):
                 continue
             if (ingress := inputs.get("Ingress", resource.namespace, name)) is None:
@@ -294,7 +306,7 @@ def _report_missing_reference(
     name = resource.get(path, "")
     others = [each.name for each in inputs.all(kind, resource.namespace)]
     kind = kind.partition(".")[0]
-    taken = (
+    already_referenced = (
         {resource.get(each, "") for each in _SERVICE_REFERENCE_FIELDS}
         if kind == "Service"
         else set()
@@ -303,7 +315,7 @@ def _report_missing_reference(
         MISSING_REFERENCE_ID,
         path,
         f"is Degraded (InvalidSpec) without {kind} {name}, which is not in the manifests"
-        + did_you_mean(name, set(others) - taken),
+        + did_you_mean(name, set(others) - already_referenced),
         f"add the {kind}, or correct {path.removeprefix('spec.')}",
         "error" if others else "warning",
         f"{kind} {resource.namespace}/{name}",

@@ -187,14 +187,14 @@ def _check_canary_step(resource: Resource, step: str) -> Iterator[Problem]:
             f"a pause without an end is written pause: {{}}"
         )
         yield invalid_spec_problem(step, "has a step without an action", fix)
-    elif len(both := [each for each in actions if each in _EXCLUSIVE_ACTIONS]) > 1:
+    elif len(exclusive := [each for each in actions if each in _EXCLUSIVE_ACTIONS]) > 1:
         yield invalid_spec_problem(
-            step, f"has {' and '.join(both)} in one step", "give each its own step"
+            step, f"has {' and '.join(exclusive)} in one step", "give each its own step"
         )
-    most = resource.get(f"{TRAFFIC_ROUTING_PATH}.maxTrafficWeight", 100)
-    if not 0 <= (weight := resource.get(f"{step}.setWeight", 0)) <= most:
+    max_weight = resource.get(f"{TRAFFIC_ROUTING_PATH}.maxTrafficWeight", 100)
+    if not 0 <= (weight := resource.get(f"{step}.setWeight", 0)) <= max_weight:
         yield invalid_spec_problem(
-            f"{step}.setWeight", f"has setWeight {weight}", f"use 0 to {most}"
+            f"{step}.setWeight", f"has setWeight {weight}", f"use 0 to {max_weight}"
         )
     duration = resource.get(f"{step}.pause.duration")
     if duration is not None and not _DURATION.fullmatch(str(duration)):
@@ -236,12 +236,14 @@ def _check_route(resource: Resource, path: str, action: str) -> Iterator[Problem
         else list(_MATCH_TYPES)
     )
     for match in resource.items(f"{path}.match"):
-        for value in (
+        for value_path in (
             f"{match}.{e}" for e in (["headerValue"] if is_header else ["method", "path"])
         ):
-            given = [each for each in _MATCH_TYPES if resource.get(f"{value}.{each}")]
-            if (is_header or _has_field(resource, value)) and (
-                len(given) != 1 or given[0] not in allowed
+            match_types = [each for each in _MATCH_TYPES if resource.get(f"{value_path}.{each}")]
+            if (is_header or _has_field(resource, value_path)) and (
+                len(match_types) != 1 or match_types[0] not in allowed
             ):
-                why = f"has a match with {' and '.join(given) or 'no value'} in {action}"
-                yield invalid_spec_problem(value, why, f"set exactly one of: {', '.join(allowed)}")
+                why = f"has a match with {' and '.join(match_types) or 'no value'} in {action}"
+                yield invalid_spec_problem(
+                    value_path, why, f"set exactly one of: {', '.join(allowed)}"
+                )

@@ -72,11 +72,11 @@ def _check_certificate(
     Certificates are rarely kept beside the manifests.
     """
     namespace, name = ref_namespace_and_name(resource, path)
-    lead = f"refers to Secret {namespace}/{name}"
+    prefix = f"refers to Secret {namespace}/{name}"
     if (secret := inputs.get("Secret", namespace, name)) is not None:
         keys = {*secret.get("data", {}), *secret.get("stringData", {})}
         if keys and (absent := {"tls.crt", "tls.key"} - keys):
-            message = f"{lead}, which lacks {min(absent)} (InvalidCertificateRef): {effect}"
+            message = f"{prefix}, which lacks {min(absent)} (InvalidCertificateRef): {effect}"
             yield Problem(NO_CERTIFICATE, path, message, "use a Secret of type kubernetes.io/tls")
         return
     if any(each in resource.get("metadata.annotations", {}) for each in _ISSUER_ANNOTATIONS):
@@ -98,7 +98,7 @@ def _check_certificate(
         yield Problem(
             NO_CERTIFICATE,
             f"{path}.name",
-            f"{lead}, which is not in the manifests (InvalidCertificateRef): {effect}{hint}",
+            f"{prefix}, which is not in the manifests (InvalidCertificateRef): {effect}{hint}",
             "correct the name in certificateRefs, or add the Secret",
             missing=f"Secret {namespace}/{name}",
         )
@@ -108,12 +108,12 @@ def _check_reference_kind(
     resource: Resource, path: str, kind: str, problem_id: str, effect: str
 ) -> Iterator[Problem]:
     """Report a reference that no implementation resolves. One may support any custom kind."""
-    found, group = resource.get(f"{path}.kind", kind), resource.get(f"{path}.group", "")
-    if found != kind and not group:
-        why = f"refers to the kind {found!r} (InvalidKind): {effect}"
-        fix = f"set kind: {kind}, or set the group of {found}"
+    actual_kind, group = resource.get(f"{path}.kind", kind), resource.get(f"{path}.group", "")
+    if actual_kind != kind and not group:
+        why = f"refers to the kind {actual_kind!r} (InvalidKind): {effect}"
+        fix = f"set kind: {kind}, or set the group of {actual_kind}"
         yield Problem(problem_id, f"{path}.kind", why, fix)
-    elif group in ("v1", "apps", GATEWAY_API_GROUP) and found == kind:
+    elif group in ("v1", "apps", GATEWAY_API_GROUP) and actual_kind == kind:
         why = f"refers to a {kind} of the group {group!r} (InvalidKind): {effect}"
         yield Problem(problem_id, f"{path}.group", why, "remove the group")
 
@@ -177,33 +177,33 @@ def _check_parent_ref(
     listeners = list(listeners_of(parent))
     hostnames = tuple(resource.get(each, "") for each in resource.items("spec.hostnames"))
     section, port = resource.get(f"{path}.sectionName", ""), resource.get(f"{path}.port", 0)
-    reason, concerned = why_not_accepted(
+    reason, candidates = why_not_accepted(
         RouteParentRef(resource.kind, resource.namespace, hostnames, section, port),
         listeners,
         namespace_labels(inputs, resource.namespace, (each.selector for each in listeners)),
     )
-    is_unknown = any(map(is_placeholder, (*hostnames, *(each.hostname for each in concerned))))
+    is_unknown = any(map(is_placeholder, (*hostnames, *(each.hostname for each in candidates))))
     if not reason or (reason == NO_MATCHING_HOSTNAME and is_unknown):
         return
-    of_kind = [each for each in concerned if allows_kind(each, resource.kind)]
+    allowing_kind = [each for each in candidates if allows_kind(each, resource.kind)]
     if reason == NO_MATCHING_PARENT:
-        known = ", ".join(f"{each.name} (port {each.port})" for each in concerned) or "none"
+        known = ", ".join(f"{each.name} (port {each.port})" for each in candidates) or "none"
         wanted = " ".join(filter(None, (section, f"on port {port}" if port else "")))
         why = f"it has no listener {wanted}; its listeners are {known}"
         fix = "set sectionName and port in parentRefs to those of a listener"
     elif reason == NO_MATCHING_HOSTNAME:
-        known = ", ".join(dict.fromkeys(each.hostname for each in concerned))
+        known = ", ".join(dict.fromkeys(each.hostname for each in candidates))
         why = f"the hostnames {', '.join(hostnames)} do not match the listener hostname {known}"
         fix, path = "use a hostname that a listener serves, or add a listener", "spec.hostnames"
-    elif of_kind:
-        first = of_kind[0]
+    elif allowing_kind:
+        first = allowing_kind[0]
         why = (
             f"listener {first.name} allows no routes from namespace {resource.namespace} "
             f"(allowedRoutes.namespaces.from: {first.namespaces})"
         )
         fix = "set the listener's allowedRoutes.namespaces to All, or to a Selector that matches"
     else:
-        first = concerned[0]
+        first = candidates[0]
         why = f"listener {first.name} ({first.protocol}) does not allow the kind {resource.kind}"
         fix = "attach to a listener whose protocol and allowedRoutes.kinds suit the route"
     message = f"gets no traffic from {parent.title} ({reason}): {why}"
@@ -216,15 +216,15 @@ def _check_missing_parent(
     """Report a missing parent only if the input has one that was probably meant."""
     namespace, name = ref_namespace_and_name(resource, path)
     elsewhere = [each.namespace for each in inputs.all(kind) if each.name == name]
-    beside = [each.name for each in inputs.all(kind, namespace)]
+    same_namespace = [each.name for each in inputs.all(kind, namespace)]
     title = f"{kind.partition('.')[0]} {namespace}/{name}"
     message = f"gets no traffic without {title}, which is not in the manifests"
     if elsewhere:
         message += f"; there is one in {elsewhere[0]}"
         fix = f"set namespace: {elsewhere[0]} in parentRefs"
         yield Problem(NOT_ACCEPTED, path, message, fix, missing=title)
-    elif beside:
-        message += did_you_mean(name, beside)
+    elif same_namespace:
+        message += did_you_mean(name, same_namespace)
         yield Problem(
             NOT_ACCEPTED, path, message, "correct the name in parentRefs", "warning", title
         )
@@ -233,7 +233,7 @@ def _check_missing_parent(
 def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Problem]:
     namespace, name = ref_namespace_and_name(resource, path)
     service, port = inputs.get("Service", namespace, name), resource.get(f"{path}.port", 0)
-    lead = f"sends traffic to Service {namespace}/{name}"
+    prefix = f"sends traffic to Service {namespace}/{name}"
     if service is None:
         elsewhere = [each.namespace for each in inputs.all("Service") if each.name == name]
         hint = did_you_mean(name, (each.name for each in inputs.all("Service", namespace)))
@@ -242,7 +242,10 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
             yield Problem(
                 NO_BACKEND,
                 f"{path}.name",
-                f"{lead}, which is not in the manifests: {_describe_route_failure(resource)}{hint}",
+                (
+                    f"{prefix}, which is not in the manifests: "
+                    f"{_describe_route_failure(resource)}{hint}"
+                ),
                 "set name and namespace in backendRefs to those of an existing Service",
                 "error" if hint else "warning",
                 f"Service {namespace}/{name}",
@@ -254,7 +257,7 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
         yield Problem(
             NO_BACKEND,
             f"{path}.port",
-            f"{lead}{why}: {_describe_route_failure(resource)}",
+            f"{prefix}{why}: {_describe_route_failure(resource)}",
             f"set port in backendRefs to a port of the Service ({', '.join(map(str, ports))}), "
             "not to its targetPort",
         )
@@ -263,15 +266,15 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
 def _reference_grants(inputs: Inputs, namespace: str) -> Iterator[ReferenceGrantEntry]:
     for each in inputs.all(REFERENCE_GRANT, namespace):
         for source in each.items("spec.from"):
-            for to in each.items("spec.to"):
+            for target in each.items("spec.to"):
                 yield ReferenceGrantEntry(
                     from_group=each.get(f"{source}.group", ""),
                     from_kind=each.get(f"{source}.kind", ""),
                     from_namespace=each.get(f"{source}.namespace", ""),
-                    to_group=each.get(f"{to}.group", ""),
-                    to_kind=each.get(f"{to}.kind", ""),
+                    to_group=each.get(f"{target}.group", ""),
+                    to_kind=each.get(f"{target}.kind", ""),
                     to_namespace=namespace,
-                    to_name=each.get(f"{to}.name", ""),
+                    to_name=each.get(f"{target}.name", ""),
                 )
 
 

@@ -103,11 +103,13 @@ def check_listener_set(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
         and ref_namespace_and_name(each, "spec.parentRef") == parent
         and _is_listener_set_attached(each, gateway, inputs)
     ]
-    taken = [(owner, each) for owner in (gateway, *earlier) for each in listeners_of(owner)]
+    prior_listeners = [
+        (owner, each) for owner in (gateway, *earlier) for each in listeners_of(owner)
+    ]
     for path, listener in zip(
         resource.items("spec.listeners"), listeners_of(resource), strict=True
     ):
-        for owner, other in taken:
+        for owner, other in prior_listeners:
             if listeners_conflict(other, listener):
                 yield Problem(
                     INVALID_LISTENER_ID,
@@ -121,12 +123,14 @@ def check_listener_set(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
 
 def check_listeners(resource: Resource) -> Iterator[Problem]:
     """Yield the problems that the listeners of one Gateway or ListenerSet have by themselves."""
-    seen: list[Listener] = []
+    earlier: list[Listener] = []
     for path, listener in zip(
         resource.items("spec.listeners"), listeners_of(resource), strict=True
     ):
-        rivals = (e for e in seen if e.name == listener.name or listeners_conflict(e, listener))
-        if other := next(rivals, None):
+        conflicting = (
+            e for e in earlier if e.name == listener.name or listeners_conflict(e, listener)
+        )
+        if other := next(conflicting, None):
             yield Problem(
                 INVALID_LISTENER_ID,
                 path,
@@ -134,7 +138,7 @@ def check_listeners(resource: Resource) -> Iterator[Problem]:
                 f"{listener.port}, so they serve no traffic",
                 "give each listener its own name, and its own port or hostname",
             )
-        seen.append(listener)
+        earlier.append(listener)
         for field, why, fix in _listener_errors(resource, path, listener):
             message = f"has listener {listener.name} ({listener.protocol}), which {why}"
             yield Problem(INVALID_LISTENER_ID, f"{path}.{field}", message, fix)
@@ -160,12 +164,12 @@ def _listener_errors(
         yield "tls.mode", f"does not terminate TLS, {rejected}", "use the protocol TLS"
     elif terminates and not (tls.get("certificateRefs") or tls.get("options")):
         yield "tls", f"terminates TLS without a certificate, {rejected}", "set tls.certificateRefs"
-    carried = ROUTE_KINDS_BY_PROTOCOL.get(protocol, listener.kinds)
+    supported_kinds = ROUTE_KINDS_BY_PROTOCOL.get(protocol, listener.kinds)
     for each in resource.items(f"{path}.allowedRoutes.kinds"):
         kind = resource.get(f"{each}.kind", "")
         if (
             resource.get(f"{each}.group", GATEWAY_API_GROUP) == GATEWAY_API_GROUP
-            and kind not in carried
+            and kind not in supported_kinds
         ):
-            why = f"cannot carry {kind} (InvalidRouteKinds){did_you_mean(kind, carried)}"
-            yield "allowedRoutes.kinds", why, f"allow only {' or '.join(carried)}"
+            why = f"cannot carry {kind} (InvalidRouteKinds){did_you_mean(kind, supported_kinds)}"
+            yield "allowedRoutes.kinds", why, f"allow only {' or '.join(supported_kinds)}"

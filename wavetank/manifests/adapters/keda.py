@@ -59,7 +59,7 @@ def scaled_object(resource: Resource, inputs: Inputs) -> AdapterOutput:
     for each in _conflicting_hpas(resource, inputs):
         yield Replace(each)
     kind, name = _scale_target_of(resource)
-    least = resource.get("spec.minReplicaCount", 0)
+    min_replicas = resource.get("spec.minReplicaCount", 0)
     paused_at = str(resource.get("metadata.annotations", {}).get(PAUSED_REPLICAS_ANNOTATION, ""))
     if paused_at == "0":
         yield Problem(
@@ -76,7 +76,7 @@ def scaled_object(resource: Resource, inputs: Inputs) -> AdapterOutput:
         "kind": HPA,
         "spec": {
             "scaleTargetRef": {"apiVersion": "apps/v1", "kind": kind, "name": name},
-            "minReplicas": max(least, 1),
+            "minReplicas": max(min_replicas, 1),
             "maxReplicas": max(resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS), 1),
             "metrics": [
                 _metric_for_trigger(resource, path) for path in resource.items("spec.triggers")
@@ -102,13 +102,13 @@ def _metric_for_trigger(resource: Resource, trigger: str) -> dict[str, Any]:
         target = {"type": "AverageValue", "averageValue": "1"}
         return {"type": "External", "external": {"metric": {"name": "keda"}, "target": target}}
     value = str(settings.get("value", ""))
-    is_share = resource.get(f"{trigger}.metricType") == "Utilization"
-    if is_share and not value.isdecimal():
+    is_utilization = resource.get(f"{trigger}.metricType") == "Utilization"
+    if is_utilization and not value.isdecimal():
         raise resource.error(f"{trigger}.metadata.value", "expected a percentage such as '60'")
     source: dict[str, Any] = {
         "name": name,
         "target": {"type": "Utilization", "averageUtilization": int(value)}
-        if is_share
+        if is_utilization
         else {"type": "AverageValue", "averageValue": value},
     }
     if container := settings.get("containerName"):
@@ -162,10 +162,10 @@ def _check_triggers(resource: Resource) -> Iterator[Problem]:
 
 def _check_resource_triggers(resource: Resource) -> Iterator[Problem]:
     triggers = resource.items("spec.triggers")
-    of_resources = [
+    resource_triggers = [
         each for each in triggers if resource.get(f"{each}.type") in RESOURCE_TRIGGER_TYPES
     ]
-    for path in of_resources:
+    for path in resource_triggers:
         if former := resource.get(f"{path}.metadata.type"):
             why = "metadata.type of cpu and memory triggers was removed in KEDA 2.18"
             yield _rejection_problem(
@@ -174,7 +174,7 @@ def _check_resource_triggers(resource: Resource) -> Iterator[Problem]:
         elif resource.get(f"{path}.metricType") not in ("Utilization", "AverageValue"):
             why = "a cpu or memory trigger needs the metricType Utilization or AverageValue"
             yield _rejection_problem(f"{path}.metricType", why, "set metricType: Utilization")
-    if not triggers or of_resources != triggers:
+    if not triggers or resource_triggers != triggers:
         return
     is_checked = _scale_target_of(resource)[0] in ("Deployment", "StatefulSet")
     if is_checked and not resource.get("spec.minReplicaCount", 0):
@@ -229,15 +229,16 @@ def _check_bounds(resource: Resource) -> Iterator[Problem]:
             yield _rejection_problem(
                 f"spec.{name}", f"{name} is {value}", f"use at least {minimum}"
             )
-    least = resource.get("spec.minReplicaCount", 0)
-    most = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
-    if least > most:
-        why = f"minReplicaCount {least} is above maxReplicaCount {most}"
+    min_replicas = resource.get("spec.minReplicaCount", 0)
+    max_replicas = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
+    if min_replicas > max_replicas:
+        why = f"minReplicaCount {min_replicas} is above maxReplicaCount {max_replicas}"
         yield _rejection_problem("spec.minReplicaCount", why, "raise maxReplicaCount")
-    if (idle := resource.get("spec.idleReplicaCount", -1)) >= max(least, 0) + (
-        not least and resource.get("spec.minReplicaCount") is not None
+    # It must be below minReplicaCount, but 0 is accepted if that is explicitly 0.
+    if (idle := resource.get("spec.idleReplicaCount", -1)) >= max(min_replicas, 0) + (
+        not min_replicas and resource.get("spec.minReplicaCount") is not None
     ):
-        why = f"idleReplicaCount {idle} is not below minReplicaCount {least}"
+        why = f"idleReplicaCount {idle} is not below minReplicaCount {min_replicas}"
         yield _rejection_problem(
             "spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount"
         )

@@ -47,8 +47,11 @@ def with_adapted_objects(manifests: Manifests) -> Manifests:
     }
     inputs = adapter_inputs_of(manifests)
     results = [
-        (each, by, result) for each, by in adapted for result in _run_adapter(by, each, inputs)
+        (each, adapter, result)
+        for each, adapter in adapted
+        for result in _run_adapter(adapter, each, inputs)
     ]
+    # A resource whose objects are in the input already keeps only its problems.
     results = [e for e in results if isinstance(e[2], Problem) or e[0].title not in owners]
     replaced: dict[Resource, tuple[str, ...]] = {}
     for resource, _, result in results:
@@ -59,8 +62,8 @@ def with_adapted_objects(manifests: Manifests) -> Manifests:
             if result.manifest is not None:
                 entry = _read_adapter_manifest(result.manifest, old)
                 entries[_key_of(entry[0])] = entry
-    stand_ins, sized = [], set(manifests.sized)
-    for resource, by, result in results:
+    stand_ins, sets_replicas = [], set(manifests.sized)
+    for resource, adapter, result in results:
         if isinstance(result, Mapping):
             obj, place = _read_adapter_manifest(result, resource)
             while _key_of(obj) in entries:
@@ -69,19 +72,19 @@ def with_adapted_objects(manifests: Manifests) -> Manifests:
             entries[_key_of(obj)] = obj, place
             stand_ins.append(
                 AdaptedObject(
-                    obj.kind, obj.metadata.name, resource, by.terms, replaced.get(resource, ())
+                    obj.kind, obj.metadata.name, resource, adapter.terms, replaced.get(resource, ())
                 )
             )
-            sized.discard(stand_ins[-1].title)
+            sets_replicas.discard(stand_ins[-1].title)
             if "replicas" in result.get("spec", ()) and not resource.get("metadata.uid"):
-                sized.add(stand_ins[-1].title)
+                sets_replicas.add(stand_ins[-1].title)
     scaled = {each.resource.title: each for each in stand_ins if each.kind in _SCALABLE_KINDS}
     return evolve(
         manifests,
         objects=tuple(_with_adapted_scale_target(obj, scaled) for obj, _ in entries.values()),
         places=tuple(place for _, place in entries.values()),
         skipped={kind: n for kind, n in manifests.skipped.items() if adapter_for(kind) is None},
-        sized=frozenset(sized),
+        sized=frozenset(sets_replicas),
         stand_ins=tuple(stand_ins),
         problems=tuple((each, found) for each, _, found in results if isinstance(found, Problem)),
     )
@@ -106,15 +109,17 @@ def _key_of(obj: Any, number: int = 0) -> _ObjectKey:
     return obj.kind, obj.metadata.namespace, obj.metadata.name or f"#{number}"
 
 
-def _run_adapter(by: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
-    name = f"the adapter {getattr(by.translate, '__name__', by.translate)}"
+def _run_adapter(adapter: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
+    name = f"the adapter {getattr(adapter.translate, '__name__', adapter.translate)}"
     try:
-        results = list(by.translate(resource, inputs) or ())
+        results = list(adapter.translate(resource, inputs) or ())
     except BadInput:
         raise
     except Exception as error:
-        at = error_location(error.__traceback__)
-        why = f"{name} raised {type(error).__name__}: {error}" + (f" ({at})" if at else "")
+        location = error_location(error.__traceback__)
+        why = f"{name} raised {type(error).__name__}: {error}" + (
+            f" ({location})" if location else ""
+        )
         raise resource.place.error(why) from None
     for each in results:
         if not isinstance(each, Mapping | Problem | Replace):

@@ -106,6 +106,7 @@ def addresses_in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
             yield Address(host, int(port or SCHEME_PORTS[scheme]), not port)
     text = _URL.sub(" ", text)
     for host, port in _HOST_PORT.findall(text):
+        # A number below the DNS port is unlikely to be a port.
         if ".svc" in host or (bare and 53 <= int(port) <= 65535):
             yield Address(host, int(port))
     yield from map(Address, _QUALIFIED_SERVICE_NAME.findall(text))
@@ -117,16 +118,20 @@ def addresses_in_setting(name: str, settings: Mapping[str, str]) -> Iterator[Add
         _NON_ADDRESS_SETTING.search(name) and not _ADDRESS_SETTING_SUFFIX.search(name)
     ):
         return
-    value, named = settings[name].strip(), _HOST_SETTING.fullmatch(name)
+    value, host_setting = settings[name].strip(), _HOST_SETTING.fullmatch(name)
     found = list(addresses_in_text(value))
-    if named and not found and _WHOLE_HOST.fullmatch(value):
+    if host_setting and not found and _WHOLE_HOST.fullmatch(value):
         found = [Address(value)]
-    ports = [f"{named[1]}{end}".lower() for end in ("port", "port_number")] if named else []
+    ports = (
+        [f"{host_setting[1]}{end}".lower() for end in ("port", "port_number")]
+        if host_setting
+        else []
+    )
     port = next((v for k, v in settings.items() if k.lower() in ports), None) if ports else None
     for each in found:
         if port is None or (each.port and not each.is_implied):
             yield each
-        elif named and named[1].strip("-") and not each.port:
+        elif host_setting and host_setting[1].strip("-") and not each.port:
             yield Address(each.host, _parse_port(port))
         else:  # a bare PORT is usually the program's own, and a URL may or may not be completed
             yield Address(each.host)
@@ -147,11 +152,11 @@ def split_commands(script: str) -> Iterator[list[str]]:
 
 def addresses_in_command(words: Sequence[str]) -> Iterator[Address]:
     """Yield the addresses in one command: operands of known tools, options, and other words."""
-    for at, word in enumerate(words):
+    for position, word in enumerate(words):
         tool = word.rpartition("/")[2].removesuffix(".sh")
-        if tool in _PACKAGE_MANAGERS and {"install", "add"} & {*words[at:]}:
+        if tool in _PACKAGE_MANAGERS and {"install", "add"} & {*words[position:]}:
             break  # the names of tools that follow are packages
-        if found := list(_addresses_in_tool_args(tool, words[at + 1 :], at)):
+        if found := list(_addresses_in_tool_args(tool, words[position + 1 :], position)):
             yield from found
             return
     options, others = _split_options(words)
@@ -193,8 +198,8 @@ def _addresses_in_tool_args(tool: str, words: Sequence[str], position: int) -> I
     elif tool in CLIENT_PORTS:
         text = " ".join(("", *words, ""))
         host = re.search(rf" (?:-h ?|--host[= ])({_HOST}) ", text)
-        short = "-P" if tool.startswith(("mysql", "maria")) else "-p"
-        port = re.search(rf" (?:{short} ?|--port[= ])(\S+) ", text)
+        port_option = "-P" if tool.startswith(("mysql", "maria")) else "-p"
+        port = re.search(rf" (?:{port_option} ?|--port[= ])(\S+) ", text)
         if host:
             yield Address(host[1], _parse_port(port[1]) if port else CLIENT_PORTS[tool], not port)
     elif tool in ("curl", "wget") and not any("://" in each or "$" in each for each in words):

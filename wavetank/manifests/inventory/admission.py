@@ -113,10 +113,11 @@ class AdmissionPolicy:
         self.runtimes = {obj.metadata.name: obj for obj in self._by_namespace["RuntimeClass", ""]}
         self.restricted = {obj.metadata.namespace for obj in policies if obj.kind == "LimitRange"}
         self.restricted.update(
-            map(key_of, filter(is_namespace_terminating, self._all("Namespace")))
+            map(key_of, filter(is_namespace_terminating, self._objects_of_kind("Namespace")))
         )
         standards = {
-            key_of(obj): level_from_labels(obj.metadata.labels) for obj in self._all("Namespace")
+            key_of(obj): level_from_labels(obj.metadata.labels)
+            for obj in self._objects_of_kind("Namespace")
         }
         self.secured = {name: each for name, each in standards.items() if each.level != PRIVILEGED}
         self.restricted.update(self.secured)
@@ -138,7 +139,7 @@ class AdmissionPolicy:
             ]
         return found
 
-    def _all(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
+    def _objects_of_kind(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
         return tuple(self._by_namespace.get((kind, namespace), ()))
 
     def shape_of(self, pod: Pod) -> int:
@@ -179,13 +180,13 @@ class AdmissionPolicy:
         containers = (*sent.spec.containers, *sent.spec.init_containers)
         if sent.spec.resources or any(c.requests != c.resources.requests for c in containers):
             sent = prepare_for_storage(sent)  # requests default to limits
-        by_class = () if is_copy else tuple(self._class_plugins(sent.spec))
-        if not by_class and pod.metadata.namespace not in self.restricted:
+        class_plugins = () if is_copy else tuple(self._class_plugins(sent.spec))
+        if not class_plugins and pod.metadata.namespace not in self.restricted:
             return AdmissionReview(sent.spec)
-        admitted, rejection = self.create(sent, (*NAMESPACE_PLUGINS, *by_class))
+        admitted, rejection = self.create(sent, (*NAMESPACE_PLUGINS, *class_plugins))
         if admitted is None:  # pods that exist already still get what the other plugins add
             admitted = sent
-            for plugin in (config.LIMIT_RANGER_PLUGIN, *by_class):
+            for plugin in (config.LIMIT_RANGER_PLUGIN, *class_plugins):
                 admitted = self.create(admitted, (plugin,))[0] or admitted
         return AdmissionReview(admitted.spec, rejection if self.has_policy else "")
 
@@ -211,8 +212,10 @@ class AdmissionPolicy:
         Return the mutated object (None if a mutating plugin rejects it) and the reason for
         rejecting it ("" if it is admitted). ``quotas``: the ResourceQuotas in etcd, with status.
         """
-        terms = HandlerOptions(dry_run=True, admission=config.Admission(tuple(plugins)))
-        admitted = self._run(chain.run_mutating_admission(AdmissionAttributes(CREATE, obj), terms))
+        options = HandlerOptions(dry_run=True, admission=config.Admission(tuple(plugins)))
+        admitted = self._run(
+            chain.run_mutating_admission(AdmissionAttributes(CREATE, obj), options)
+        )
         if isinstance(admitted, Response):
             return None, attach_rejection_facts(admitted)
         if admitted.metadata.annotations != obj.metadata.annotations:  # LimitRanger added defaults
@@ -226,7 +229,7 @@ class AdmissionPolicy:
                         text, FailureReason.REJECTED, FailureReason.LIMITS
                     )
         response = self._run(
-            chain.run_validating_admission(AdmissionAttributes(CREATE, admitted), terms), quotas
+            chain.run_validating_admission(AdmissionAttributes(CREATE, admitted), options), quotas
         )
         return admitted, "" if response is None else attach_rejection_facts(response)
 
@@ -241,7 +244,7 @@ class AdmissionPolicy:
             while True:
                 match handler.send(reply):
                     case ListFromCache(kind, namespace):
-                        reply = self._all(kind, namespace)
+                        reply = self._objects_of_kind(kind, namespace)
                     case GetFromCache(kind, key):
                         obj = self._by_key.get((kind, key))
                         reply = None if obj is None else CachedObject(obj, 1)

@@ -28,12 +28,18 @@ def is_more_demanding(template: PodSpec, spec: PodSpec) -> bool:
 
     Admission only adds to a pod, so the template has changed since the pod was created.
     """
-    has, rules = effective_requests(spec), (affinity_of, anti_affinity_of, hard_spread_constraints)
+    pod_requests, rule_getters = (
+        effective_requests(spec),
+        (affinity_of, anti_affinity_of, hard_spread_constraints),
+    )
     return (
-        any(amount > has.get(name, 0) for name, amount in effective_requests(template).items())
+        any(
+            amount > pod_requests.get(name, 0)
+            for name, amount in effective_requests(template).items()
+        )
         or not template.node_selector.items() <= spec.node_selector.items()
         or node_affinity_terms(template) not in (None, node_affinity_terms(spec))
-        or any(len(of(template)) > len(of(spec)) for of in rules)
+        or any(len(get_rules(template)) > len(get_rules(spec)) for get_rules in rule_getters)
     )
 
 

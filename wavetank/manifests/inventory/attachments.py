@@ -60,25 +60,33 @@ def _volume_requires_attach(manifests: Manifests, obj: Any) -> bool:
 
 
 def _claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
-    wanted, bound = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
+    class_name, volume_name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     return [
         each
         for each in manifests.of_kind("PersistentVolume")
-        if (each.metadata.name == bound if bound else wanted == (storage_class_name_of(each) or ""))
+        if (
+            each.metadata.name == volume_name
+            if volume_name
+            else class_name == (storage_class_name_of(each) or "")
+        )
     ] or [
         each
         for each in manifests.of_kind("StorageClass")
-        if each.metadata.name == wanted
-        or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true")
+        if each.metadata.name == class_name
+        or (
+            class_name is None and each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
+        )
     ]
 
 
 def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim's volume may have to be attached to one node at a time."""
-    wanted, bound = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
+    class_name, volume_name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     sources = _claim_volumes_or_classes(manifests, claim)
     if not sources:  # nothing is known of an absent volume without a class
-        return bool(wanted or not bound) and _driver_requires_attach(manifests, wanted or "")
+        return bool(class_name or not volume_name) and _driver_requires_attach(
+            manifests, class_name or ""
+        )
     return any(_volume_requires_attach(manifests, each) for each in sources)
 
 

@@ -93,7 +93,10 @@ def describe_limit(budget: PodDisruptionBudget, separator: str = " ") -> str:
 
 def is_unready(pod: Pod) -> bool:
     """Return whether the pod reports that it is not ready. A dump may omit conditions."""
-    return any(said.type == READY and said.status != "True" for said in pod.status.conditions)
+    return any(
+        condition.type == READY and condition.status != "True"
+        for condition in pod.status.conditions
+    )
 
 
 def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
@@ -101,20 +104,21 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
 
     A pod is assumed to become ready once it is placed. A bound pod that is not ready stays so.
     """
-    for each in wanted.manifests.of_kind(PodDisruptionBudget.kind):
-        meta, selector = each.metadata, each.spec.selector
+    for pdb in wanted.manifests.of_kind(PodDisruptionBudget.kind):
+        meta, selector = pdb.metadata, pdb.spec.selector
         budget = DisruptionBudget(
-            format_object_name(each.kind, meta.namespace, meta.name), meta.namespace, selector, 0
+            format_object_name(pdb.kind, meta.namespace, meta.name), meta.namespace, selector, 0
         )
         pods = wanted.selected(meta.namespace, selector)
         owned = _group_by_owner(wanted, budget, pods)
-        if owning_custom_resource(each) and blocks_drains(each, owned):
+        # An operator manages this budget; see list_operator_protected_pods.
+        if owning_custom_resource(pdb) and blocks_drains(pdb, owned):
             continue
-        status = compute_budget_status(each, owned) or PodDisruptionBudgetStatus()
+        status = compute_budget_status(pdb, owned) or PodDisruptionBudgetStatus()
         unready = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
         healthy = sum(own.pods for own in owned) - len(unready)
         may_evict_unready = can_evict_unready_pod(
-            evolve(each, status=evolve(status, current_healthy=healthy))
+            evolve(pdb, status=evolve(status, current_healthy=healthy))
         )
         unstarted = frozenset(pod.metadata.name for pod in unready if pod.status.phase == "Pending")
         yield evolve(
@@ -141,17 +145,17 @@ def list_operator_protected_pods(wanted: PodDemand, nodes: Sequence[str]) -> Ite
 
 
 def _group_by_owner(
-    wanted: PodDemand, budget: DisruptionBudget, pods: Sequence[Pod]
+    demand: PodDemand, budget: DisruptionBudget, pods: Sequence[Pod]
 ) -> list[OwnedPods]:
     """Count by owner these pods and the missing pods that the budget will select."""
     owners: Counter[tuple[str, str, int | None]] = Counter()
     for pod in pods:
-        if (workload := wanted.workload_of(pod)) is not None:
+        if (workload := demand.workload_of(pod)) is not None:
             owners[workload.kind, workload.name, workload.replicas] += 1
         else:
             owner = controller_of(pod)
             owners[Pod.kind if owner is None else owner.kind, "", None] += 1
-    for workload, group in wanted.lacking:
+    for workload, group in demand.lacking:
         if budget.guards(group):
             owners[workload.kind, workload.name, workload.replicas] += group.count
     return [OwnedPods(kind, number, replicas) for (kind, _, replicas), number in owners.items()]

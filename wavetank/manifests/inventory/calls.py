@@ -99,6 +99,7 @@ def all_calls(manifests: Manifests) -> tuple[NetworkCall, ...]:
         pod = pod_from_template(workload)
         is_idle = not workload.replicas and workload.kind != "DaemonSet"
         for call in () if is_idle else _workload_calls(manifests, workload):
+            # Replace a custom cluster domain with the default one.
             host = re.sub(
                 r"\.svc\.(?!$).*[^.]", f".svc.{CLUSTER_DOMAIN}", call.address.host.lower()
             )
@@ -106,6 +107,7 @@ def all_calls(manifests: Manifests) -> tuple[NetworkCall, ...]:
             key = workload.title, str(call.address)
             if _LOCAL_HOST_PATTERN.fullmatch(host) or is_host_alias(pod, host):
                 continue
+            # Of several calls to one address, prefer one that blocks the pod's start.
             if key not in found or call.blocks > found[key].blocks:
                 found[key] = call
     return tuple(found.values())
@@ -181,9 +183,9 @@ def _calls_in_container(
     for name in variables:
         blocks = is_init and name.startswith("WAIT_")
         for address in addresses_in_setting(name, variables):
-            at = f"{path}.{fields[name]}"
+            field_path = f"{path}.{fields[name]}"
             call = NetworkCall(
-                workload, container, address, f"variable {name}", at, blocks, names=(name,)
+                workload, container, address, f"variable {name}", field_path, blocks, names=(name,)
             )
             if port := _port_variable(name, address, variables):
                 where = f"variables {name} and {port}"
@@ -197,10 +199,10 @@ def _calls_in_container(
     blocks = is_init and (is_client or is_blocking_wait_script(container, script))
     where = f"{'init ' * is_init}container {container.name}"
     path += ".args" if container.rest.get("args") else ".command"
-    for words in commands:
+    for argv in commands:
         yield from (
             NetworkCall(workload, container, a, where, path, blocks, names=(container.name,))
-            for a in addresses_in_command(words)
+            for a in addresses_in_command(argv)
         )
 
 
@@ -221,24 +223,26 @@ def is_blocking_wait_script(container: Container, script: str) -> bool:
 
 def expanded_command_line(manifests: Manifests, workload: Workload, container: Container) -> str:
     """Return a container's command and arguments as one text, with known variables expanded."""
-    words: Any = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
-    is_shell = len(words) > 2 and words[0].endswith("sh") and re.fullmatch(r"-\w*c\w*", words[1])
-    script = " ".join(words[2:] if is_shell else words)[:MAX_SEARCHED_CHARACTERS]
+    argv: Any = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
+    # As in `sh -c SCRIPT`.
+    is_shell = len(argv) > 2 and argv[0].endswith("sh") and re.fullmatch(r"-\w*c\w*", argv[1])
+    script = " ".join(argv[2:] if is_shell else argv)[:MAX_SEARCHED_CHARACTERS]
     if "$" not in script:
         return script
     script = _NAMESPACE_FILE_READ.sub(workload.namespace, script)
     variables = _container_environment(manifests, workload, container)[0]
     assigned = _ASSIGNMENT.findall(script)
-    times = Counter(name for name, _ in assigned)
+    assignments = Counter(name for name, _ in assigned)
     for name, value in assigned:
-        is_constant = value and times[name] == 1
+        is_constant = value and assignments[name] == 1
         variables[name] = _expand_variables(value, variables) if is_constant else "$?"
     return _expand_variables(script, variables)
 
 
 def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
-    def value(found: re.Match[str]) -> str:
-        known = variables.get(found[1] or found[2] or found[4], found[3] or found[0])
+    def value(match: re.Match[str]) -> str:
+        known = variables.get(match[1] or match[2] or match[4], match[3] or match[0])
+        # Treat a long value as unknown ("$?"), so that nested expansion stays small.
         return known if len(known) < 1_000 else "$?"
 
     return _VARIABLE_REFERENCE.sub(value, text)[:MAX_SEARCHED_CHARACTERS]
@@ -258,12 +262,12 @@ def _container_environment(
         return _config_maps(manifests).get(f"{workload.namespace}/{reference.get('name')}", {})
 
     values, fields = {}, {}
-    given: Any = container.rest
-    for number, source in enumerate(given.get("envFrom") or ()):
+    raw_fields: Any = container.rest
+    for number, source in enumerate(raw_fields.get("envFrom") or ()):
         for key, value in data(source.get("configMapRef") or {}).items():
             name = f"{source.get('prefix') or ''}{key}"
             values[name], fields[name] = value[:MAX_SEARCHED_CHARACTERS], f"envFrom[{number}]"
-    for number, variable in enumerate(given.get("env") or ()):
+    for number, variable in enumerate(raw_fields.get("env") or ()):
         source, value = variable.get("valueFrom") or {}, "$?"
         if not source:
             value = _expand_variables(variable.get("value") or "", values)

@@ -59,6 +59,7 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
         if o.kind not in DRA_KINDS
     ]
     objects += map(as_initial_object, simulation_dra_objects(manifests, nodes))
+    # Owners come first: ReplicaSets after the other kinds, and Pods last.
     objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
     objects = [*generate_pod_classes(manifests), *objects, *generate_storage_classes(manifests)]
     images = sorted(
@@ -69,14 +70,14 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
             for container in workload.spec.template.spec.containers
         }
     )
-    new = tuple(map(next_rollout_image, images))
+    new_images = tuple(map(next_rollout_image, images))
     bad = tuple(f"{image}-bad" for image in images)
     config = KubeConfig(
         schedulers=build_scheduler_configs(manifests),
         nodes=nodes,
         objects=tuple(mark_if_unattached(manifests, each) for each in objects),
         edits=tuple(generate_spec_variants(manifests.objects)),
-        images=(*new, *bad, *images),
+        images=(*new_images, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
         extra_controllers=(CORDON_TAINT_CONTROLLER.name,)
         if _spread_honours_taints(manifests)
@@ -115,20 +116,24 @@ def load_manifest_model(
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
     manifests = without_finished_and_hooks(read_rendered(paths)) if read is None else read(paths)
-    config, made_up = build_kube_config(manifests)
+    config, has_generated_nodes = build_kube_config(manifests)
     why = describe_excess_pods(manifests)
     if why:
         raise BadInput(f"{', '.join(paths)}: {why}")
-    unseen = list_skipped_workloads(manifests, SIMULATED_KINDS)
+    skipped_workloads = list_skipped_workloads(manifests, SIMULATED_KINDS)
     unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
-    only = describe_unchecked_input(manifests)
+    unchecked = describe_unchecked_input(manifests)
     return ManifestModel(
         config,
-        made_up=(describe_generated_nodes(config.nodes),) if made_up else (),
+        made_up=(describe_generated_nodes(config.nodes),) if has_generated_nodes else (),
         left_out=(
-            *((describe_unsimulated_kinds(unseen),) if unseen else ()),
+            *((describe_unsimulated_kinds(skipped_workloads),) if skipped_workloads else ()),
             *((_describe_unknown_kinds(unknown),) if unknown else ()),
-            *((f"the input has only kinds that are not simulated: {only}",) if only else ()),
+            *(
+                (f"the input has only kinds that are not simulated: {unchecked}",)
+                if unchecked
+                else ()
+            ),
         ),
     )
 

@@ -28,8 +28,11 @@ def pod_spec_path(workload: Workload) -> str:
 def containers_of(workload: Workload) -> Iterator[tuple[str, Container]]:
     """Yield (field path, container) for the init containers, then for the others."""
     spec, path = workload.spec, pod_spec_path(workload)
-    for field, some in (("initContainers", spec.init_containers), ("containers", spec.containers)):
-        yield from ((f"{path}.{field}[{nth}]", each) for nth, each in enumerate(some))
+    for field, containers in (
+        ("initContainers", spec.init_containers),
+        ("containers", spec.containers),
+    ):
+        yield from ((f"{path}.{field}[{index}]", each) for index, each in enumerate(containers))
 
 
 def concurrent_containers_of(workload: Workload) -> Iterator[tuple[str, Container]]:

@@ -93,19 +93,23 @@ class PodDemand:
             each for each in all_workloads(manifests) if each.kind in REPLICATED_KINDS
         )
         self.daemons = daemon_sets_of(manifests)
-        self._named = {(w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)}
+        self._workloads_by_name = {
+            (w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)
+        }
         self.strays: list[str] = []
         self.creator = PodCreator(self.admission)
-        self.pods = list(self._pods())
-        alike: dict[tuple[str, FrozenMap[str, str]], list[Pod]] = defaultdict(list)
+        self.pods = list(self._input_pods())
+        by_labels: dict[tuple[str, FrozenMap[str, str]], list[Pod]] = defaultdict(list)
         for pod in filter(is_active, self.pods):
-            alike[pod.metadata.namespace, pod.metadata.labels].append(pod)
-        self._with: dict[tuple[str, Label | None], list[list[Pod]]] = defaultdict(list)
-        for (space, labels), pods in alike.items():
+            by_labels[pod.metadata.namespace, pod.metadata.labels].append(pod)
+        self._pods_by_label: dict[tuple[str, Label | None], list[list[Pod]]] = defaultdict(list)
+        for (namespace, labels), pods in by_labels.items():
             for label in (None, *labels.items()):
-                self._with[space, label].append(pods)
+                self._pods_by_label[namespace, label].append(pods)
         self._owners: dict[int, Workload] = {}
-        self.lacking = [(each, group) for each in self.workloads for group in self._missing(each)]
+        self.lacking = [
+            (each, group) for each in self.workloads for group in self._missing_pod_groups(each)
+        ]
         self.problem = build_problem(
             self.nodes,
             self.pods,
@@ -118,10 +122,10 @@ class PodDemand:
         self.daemon_steps = [step for each in self.daemons for step in self._daemon_steps(each)]
         if self.daemon_steps:
             self._place_daemons()
-        self._alike: dict[Hashable, list[Pod]] = defaultdict(list)
+        self._pods_by_shape: dict[Hashable, list[Pod]] = defaultdict(list)
         self.rejected: dict[str, PodCreationResult] = {}
         if self.admission.has_policy:
-            created = self._create_pods(alike.values())
+            created = self._create_pods(by_labels.values())
             self.rejected = {title: each for title, each in created if each.rejections}
 
     def _admit(self, group: PodGroup, is_new: bool) -> PodGroup:
@@ -144,12 +148,12 @@ class PodDemand:
                 runs += ([pod] for pod in pods if not pod.metadata.uid and not is_unapplied(pod))
             for run in runs:
                 owner, is_live = self.workload_of(run[0]), bool(run[0].metadata.uid)
-                self._alike[self.admission.shape_of(run[0]), id(owner), is_live] += run
+                self._pods_by_shape[self.admission.shape_of(run[0]), id(owner), is_live] += run
         if active < len(self.pods):
             creator.quotas.charge(filter(is_terminal, self.pods))
-        for pods in self._alike.values():
+        for pods in self._pods_by_shape.values():
             creator.quotas.charge((self.as_admitted(pods[0]),), len(pods))
-        creator.add_existing_objects(chain.from_iterable(self._alike.values()))
+        creator.add_existing_objects(chain.from_iterable(self._pods_by_shape.values()))
         for pod in filter(is_unapplied, self.pods) if has_manifests else ():
             title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             yield title, creator.create_pod(pod)
@@ -170,10 +174,10 @@ class PodDemand:
         ordinals: list[int] = []
         if workload.kind == "StatefulSet":
             names = {each.metadata.name for each in existing}
-            every = range(
+            all_ordinals = range(
                 obj.spec.start, obj.spec.start + min(workload.replicas, MAX_STATEFUL_SET_REPLICAS)
             )
-            ordinals = [n for n in every if f"{workload.name}-{n}" not in names]
+            ordinals = [n for n in all_ordinals if f"{workload.name}-{n}" not in names]
         return creator.create_pods(
             obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
         )
@@ -204,7 +208,7 @@ class PodDemand:
         ``nodes`` limits the result to the pods on these nodes.
         """
         found: list[Pod] = []
-        for pods in self._alike.values():
+        for pods in self._pods_by_shape.values():
             if nodes is not None:
                 pods = [pod for pod in pods if pod.spec.node_name in nodes]
             for pod in pods[:1]:
@@ -218,17 +222,17 @@ class PodDemand:
         """Return a pod of the input as it is stored. One without a UID has not been mutated yet."""
         return pod if pod.metadata.uid else evolve(pod, spec=self.admission.review(pod).spec)
 
-    def _pods(self) -> Iterator[Pod]:
+    def _input_pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
-        silent = {node.metadata.name for node in self.nodes if is_node_unreachable(node)}
+        unreachable = {node.metadata.name for node in self.nodes if is_node_unreachable(node)}
         for pod in map(with_effective_resources, self.manifests.of_kind("Pod")):
             owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
             if owner is not None and owner.kind == "StatefulSet":
                 # Its replacement has the same name, so the two never exist together.
-                if pod.spec.node_name in silent:  # no kubelet confirms the deletion
+                if pod.spec.node_name in unreachable:  # no kubelet confirms the deletion
                     down = PodStatus("Running", (Condition(READY, "False"),))
                     yield Pod(evolve(meta, deletion_timestamp=None), pod.spec, down)
-                elif (owner.kind, meta.namespace, owner.name) not in self._named:
+                elif (owner.kind, meta.namespace, owner.name) not in self._workloads_by_name:
                     yield Pod(evolve(meta, deletion_timestamp=None), evolve(pod.spec, node_name=""))
             elif pod.spec.node_name in names:
                 yield pod
@@ -239,12 +243,14 @@ class PodDemand:
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Pod]:
         """Return the active pods of the input that the selector matches."""
-        alike = (
+        candidates = (
             pods
             for label in selector_index_labels(selector)
-            for pods in self._with[namespace, label]
+            for pods in self._pods_by_label[namespace, label]
         )
-        return [pod for pods in alike if matches(selector, pods[0].metadata.labels) for pod in pods]
+        return [
+            pod for pods in candidates if matches(selector, pods[0].metadata.labels) for pod in pods
+        ]
 
     def pods_of(self, workload: Workload) -> list[Pod]:
         """Return the active pods that the workload selects and no other owner controls."""
@@ -253,11 +259,11 @@ class PodDemand:
             owner = controller_of(pod)
             if owner is None:
                 return True
-            space = workload.namespace
-            known = self._named.get((owner.kind, space, owner.name))
+            namespace = workload.namespace
+            known = self._workloads_by_name.get((owner.kind, namespace, owner.name))
             if known is None and owner.kind == "ReplicaSet" and workload.kind == "Deployment":
                 name = owner.name.rpartition("-")[0]
-                known = self._named.get(("Deployment", space, name), workload)
+                known = self._workloads_by_name.get(("Deployment", namespace, name), workload)
             return known is workload
 
         selected = self.selected(workload.namespace, workload.selector)
@@ -295,7 +301,7 @@ class PodDemand:
             spec = evolve(spec, rest=spec.rest.set("volumes", tuple(volumes)))
         return PodGroup(workload.title, count, workload.namespace, labels, spec, tied=is_daemon)
 
-    def _missing(self, workload: Workload) -> Iterator[PodGroup]:
+    def _missing_pod_groups(self, workload: Workload) -> Iterator[PodGroup]:
         existing = self.pods_of(workload)
         self._owners.update(zip(map(id, existing), repeat(workload)))
         missing = workload.active_replicas - len(existing)
@@ -307,6 +313,7 @@ class PodDemand:
         if templates := _claim_templates(workload):
             start, names = workload.template_of.spec.start, {pod.metadata.name for pod in existing}
             all_names = (f"{workload.name}-{n}" for n in range(start, start + workload.replicas))
+            # A missing member whose claims already exist gets a group of its own.
             for pod in islice(
                 (each for each in all_names if each not in names), min(missing, 10_000)
             ):
@@ -340,12 +347,16 @@ class PodDemand:
         A pod that does not fit stays pending if it could preempt others, or could fit once they are
         placed.
         """
-        placing, placed, waiting = PlacementChecker(self.problem), [], []
-        ranks = (pod.group.spec.priority for room in self.problem.nodes for pod in room.running)
-        lowest = min(ranks, default=2**32)
+        checker, placed, waiting = PlacementChecker(self.problem), [], []
+        priorities = (
+            pod.group.spec.priority
+            for node_state in self.problem.nodes
+            for pod in node_state.running
+        )
+        lowest = min(priorities, default=2**32)
         refused: dict[str, list[tuple[str, str]]] = defaultdict(list)
         for step in self.daemon_steps:
-            group, error = step.group, placing.take((step,))
+            group, error = step.group, checker.take((step,))
             if error is None:
                 placed.append(step)
             elif (

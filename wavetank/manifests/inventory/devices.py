@@ -45,8 +45,8 @@ UNLIMITED_DEVICE_COUNT = 1_000_000
 def device_claim_references(manifests: Manifests) -> tuple[ClaimReference, ...]:
     """Return the claims and templates that the input's pods refer to."""
     pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
-    having = (pod for pod in pods if pod.spec.rest.get("resourceClaims"))
-    return tuple(sorted({each for pod in having for each in pod_claim_references(pod)}))
+    with_claims = (pod for pod in pods if pod.spec.rest.get("resourceClaims"))
+    return tuple(sorted({each for pod in with_claims for each in pod_claim_references(pod)}))
 
 
 def has_known_devices(manifests: Manifests) -> bool:
@@ -62,7 +62,11 @@ def input_dra_objects(manifests: Manifests) -> DraIndex:
 
 def requested_device_classes(devices: DraIndex, reference: ClaimReference) -> list[Any]:
     """Return the names of the classes that a claim or template requests."""
-    return [each["deviceClassName"] for ways in devices.requests(reference) for each in ways]
+    return [
+        each["deviceClassName"]
+        for alternatives in devices.requests(reference)
+        for each in alternatives
+    ]
 
 
 def simulation_dra_objects(manifests: Manifests, nodes: Sequence[Node]) -> list[Any]:
@@ -91,7 +95,7 @@ def simulation_dra_objects(manifests: Manifests, nodes: Sequence[Node]) -> list[
 
 def _build_claim_or_template(reference: ClaimReference, requests: list[dict[str, Any]]) -> Any:
     namespace, _, name = reference[1].partition("/")
-    named = [{"name": f"r{at}", "exactly": each} for at, each in enumerate(requests)]
+    named = [{"name": f"r{index}", "exactly": each} for index, each in enumerate(requests)]
     spec = {"devices": {"requests": named}}
     if reference[0] == ResourceClaim.kind:
         return ResourceClaim(ObjectMeta(name, namespace), UntypedStruct(freeze(spec)))
@@ -104,7 +108,7 @@ def _generate_dra_objects(
     """Yield the claims reduced to a class and a count, and one driver's devices for each class."""
     devices, wanted = input_dra_objects(manifests), Counter[str]()
     for reference in device_claim_references(manifests):
-        firsts: list[Any] = [ways[0] for ways in devices.requests(reference)]
+        firsts: list[Any] = [alternatives[0] for alternatives in devices.requests(reference)]
         counts = [(each["deviceClassName"], each.get("count") or 1) for each in firsts]
         yield _build_claim_or_template(
             reference, [{"deviceClassName": name, "count": n} for name, n in counts]
@@ -123,7 +127,7 @@ def _generate_dra_objects(
                 "driver": driver,
                 "nodeName": node,
                 "pool": {"name": node, "generation": 1, "resourceSliceCount": 1},
-                "devices": [{"name": f"device-{at}"} for at in range(count)],
+                "devices": [{"name": f"device-{index}"} for index in range(count)],
             }
             yield ResourceSlice(ObjectMeta(f"{node}-{number}", ""), UntypedStruct(freeze(spec)))
 
@@ -170,19 +174,20 @@ class DeviceResources:
     def _translate(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         devices = input_dra_objects(manifests)
         present = {each.metadata.name: devices.on(each) for each in nodes}
+        # (claim, suitable devices as (node name, device index), number requested)
         needs: list[tuple[ClaimReference, frozenset[tuple[str, int]], int]] = []
         for reference in device_claim_references(manifests):
-            for ways in devices.requests(reference):
-                first: Any = ways[0]
+            for alternatives in devices.requests(reference):
+                first: Any = alternatives[0]
                 suitable = frozenset(
-                    (node, at)
-                    for node, some in present.items()
-                    for way in ways
-                    for at in devices.suitable(way, some)
+                    (node, index)
+                    for node, node_devices in present.items()
+                    for request in alternatives
+                    for index in devices.suitable(request, node_devices)
                 )
-                if len(ways) > 1 or first.get("allocationMode") == "All":
+                if len(alternatives) > 1 or first.get("allocationMode") == "All":
                     self.inexact[reference] = "device requests with firstAvailable or All"
-                counts: list[Any] = [each.get("count") or 1 for each in ways]
+                counts: list[Any] = [each.get("count") or 1 for each in alternatives]
                 if not first.get("adminAccess"):
                     needs.append((reference, suitable, min(counts)))
         holders = {
@@ -191,27 +196,36 @@ class DeviceResources:
             if not is_terminal(pod)
             for reference in pod_claim_references(pod)
         }
-        for own in dict.fromkeys(suitable for _, suitable, _ in needs):
-            name = f"devices ({', '.join(sorted({' '.join(r) for r, s, _ in needs if s == own}))})"
+        for device_set in dict.fromkeys(suitable for _, suitable, _ in needs):
+            name = (
+                f"devices "
+                f"({', '.join(sorted({' '.join(r) for r, s, _ in needs if s == device_set}))})"
+            )
+            # Make the resource name unique.
             while any(name in each for each in self._capacity.values()):
                 name += "'"
             for node, capacity in self._capacity.items():
                 capacity[name] = 0
-                for at in (at for on, at in own if on == node):
-                    capacity[name] += 1 if present[node][at].is_counted else UNLIMITED_DEVICE_COUNT
+                for index in (index for node_name, index in device_set if node_name == node):
+                    capacity[name] += (
+                        1 if present[node][index].is_counted else UNLIMITED_DEVICE_COUNT
+                    )
             for reference, suitable, count in needs:
-                if suitable == own or (suitable and suitable < own):
+                if suitable == device_set or (suitable and suitable < device_set):
                     self._charge(reference, name, count, holders)
-                elif suitable & own and not own < suitable:
+                elif suitable & device_set and not device_set < suitable:
                     self.inexact[reference] = "device requests whose selectors overlap in part"
         for reference, suitable, count in needs:
             if reference[0] == ResourceClaim.kind:
-                name, sizes = f"access to {' '.join(reference)}", Counter(on for on, _ in suitable)
+                name, sizes = (
+                    f"access to {' '.join(reference)}",
+                    Counter(node_name for node_name, _ in suitable),
+                )
                 self._requests.setdefault(reference, Counter())[name] = 1
                 self.inexact[reference] = "shared ResourceClaims (use whatif or check)"
                 for node, capacity in self._capacity.items():
-                    has = UNLIMITED_DEVICE_COUNT * (sizes[node] >= count)
-                    capacity[name] = min(capacity.get(name, has), has)
+                    amount = UNLIMITED_DEVICE_COUNT * (sizes[node] >= count)
+                    capacity[name] = min(capacity.get(name, amount), amount)
 
     def _charge(self, reference: ClaimReference, name: str, count: int, holders: set[Any]) -> None:
         """Charge a template to each pod, and a shared claim once to the node that holds it."""
@@ -223,10 +237,10 @@ class DeviceResources:
 
     def with_capacity(self, node: Node) -> Node:
         """Return the node with its devices among its allocatable resources."""
-        more, status = self._capacity[node.metadata.name], node.status
-        if not more:
+        devices, status = self._capacity[node.metadata.name], node.status
+        if not devices:
             return node
-        allocatable = (status.allocatable or status.capacity).update(more)
+        allocatable = (status.allocatable or status.capacity).update(devices)
         return evolve(node, status=evolve(status, allocatable=allocatable))
 
     def with_requests(self, group: PodGroup) -> PodGroup:

@@ -28,14 +28,14 @@ class GeneratedSecret(NamedTuple):
 def _from_external_secret(source: Resource) -> Iterator[GeneratedSecret]:
     policy, template = source.get("spec.target.creationPolicy"), "spec.target.template"
     keys = set(source.get(f"{template}.data", {}))
-    is_open = policy == "Merge" or source.get(f"{template}.templateFrom")
+    allows_any_key = policy == "Merge" or source.get(f"{template}.templateFrom")
     if not keys or source.get(f"{template}.mergePolicy") == "Merge":
         keys |= {source.get(f"{each}.secretKey", "") for each in source.items("spec.data")}
-        is_open = is_open or source.get("spec.dataFrom")
+        allows_any_key = allows_any_key or source.get("spec.dataFrom")
     if policy != "None" and not source.get("spec.target.manifest"):
-        is_open = is_open or any("{" in str(each) for each in keys)
+        allows_any_key = allows_any_key or any("{" in str(each) for each in keys)
         name = source.get("spec.target.name", "") or source.name
-        yield GeneratedSecret(source, name, None if is_open else frozenset(map(str, keys)))
+        yield GeneratedSecret(source, name, None if allows_any_key else frozenset(map(str, keys)))
 
 
 def _from_sealed_secret(source: Resource) -> Iterator[GeneratedSecret]:
@@ -45,9 +45,9 @@ def _from_sealed_secret(source: Resource) -> Iterator[GeneratedSecret]:
 
 def _from_certificate(source: Resource) -> Iterator[GeneratedSecret]:
     keys = {"tls.crt", "tls.key", "ca.crt"}  # whether ca.crt is written depends on the issuer
-    for store, ending in (("jks", "jks"), ("pkcs12", "p12")):
+    for store, extension in (("jks", "jks"), ("pkcs12", "p12")):
         if source.get(f"spec.keystores.{store}.create"):
-            keys |= {f"keystore.{ending}", f"truststore.{ending}"}
+            keys |= {f"keystore.{extension}", f"truststore.{extension}"}
     for each in source.items("spec.additionalOutputFormats"):
         keys.add("key.der" if source.get(f"{each}.type") == "DER" else "tls-combined.pem")
     yield GeneratedSecret(source, source.get("spec.secretName", ""), frozenset(keys))

@@ -57,7 +57,7 @@ def without_finished_and_hooks(manifests: Manifests) -> Manifests:
     present = set(map(kind_and_key_of, manifests.objects))
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
-    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+    for obj, location in zip(manifests.objects, manifests.places, strict=True):
         if remark := _describe_non_install_hook(obj):
             passed_over.append(remark)
         elif not _is_finished(obj):
@@ -72,7 +72,7 @@ def without_finished_and_hooks(manifests: Manifests) -> Manifests:
             objects.append(
                 obj if is_recreated or representative_pod(obj) is None else _without_owners(obj)
             )
-            places.append(place)
+            places.append(location)
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
     )
@@ -89,7 +89,7 @@ def without_non_install_hooks(manifests: Manifests) -> tuple[Manifests, tuple[st
         return manifests, ()
     pairs = zip(manifests.objects, manifests.places, strict=False)
     objects = tuple(obj for obj in manifests.objects if id(obj) not in remarks)
-    places = tuple(place for obj, place in pairs if id(obj) not in remarks)
+    places = tuple(location for obj, location in pairs if id(obj) not in remarks)
     return evolve(manifests, objects=objects, places=places), tuple(remarks.values())
 
 
@@ -105,6 +105,7 @@ def _describe_non_install_hook(obj: Any) -> str:
 def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
     """Resolve ``generateName``, and unbind a claim whose volume is not in the input."""
     if not obj.metadata.name:
+        # The API server also cuts the prefix to 58 characters.
         name = f"{obj.metadata.generate_name[:58]}{number}"
         obj = evolve(obj, metadata=evolve(obj.metadata, name=name, generate_name=""))
     if obj.kind == "PersistentVolumeClaim" and obj.status.phase == "Bound":
@@ -119,10 +120,10 @@ def _with_runtime_filled_keys(manifests: Manifests, obj: Any) -> Any:
     if obj.kind not in ("Secret", "ConfigMap"):
         return obj
     wanted = _required_keys(manifests).get(kind_and_key_of(obj), set())
-    lacking = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
-    if not lacking or not is_filled_at_runtime(manifests, obj):
+    missing_keys = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
+    if not missing_keys or not is_filled_at_runtime(manifests, obj):
         return obj
-    return evolve(obj, data=obj.data.update(dict.fromkeys(sorted(lacking), "")))
+    return evolve(obj, data=obj.data.update(dict.fromkeys(sorted(missing_keys), "")))
 
 
 @memoize_last_call
@@ -137,7 +138,7 @@ def _required_keys(manifests: Manifests) -> dict[str, set[str]]:
 def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
     """Yield each Service that is rejected because an earlier one has its node port."""
     taken: dict[int, Any] = {}
-    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+    for obj, location in zip(manifests.objects, manifests.places, strict=True):
         for port in encode_object(obj)["spec"].get("ports") or () if obj.kind == "Service" else ():
             number = port.get("nodePort")
             if number and taken.setdefault(number, obj) is not obj:
@@ -145,11 +146,11 @@ def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
                     f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
                     "choose a free port"
                 )
-                first = release_index_of(manifests).place_of(taken[number]) or place
+                first = release_index_of(manifests).place_of(taken[number]) or location
                 defect = (
-                    InputErrorType.OTHER if first.file == place.file else InputErrorType.CONFLICT
+                    InputErrorType.OTHER if first.file == location.file else InputErrorType.CONFLICT
                 )
-                yield obj, LocatedError(evolve(place, path="spec.ports"), why, defect)
+                yield obj, LocatedError(evolve(location, path="spec.ports"), why, defect)
                 break
 
 

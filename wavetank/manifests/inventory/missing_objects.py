@@ -1,4 +1,8 @@
-"""Evidence that an absent object is a mistake, and not something that is installed separately."""
+"""Evidence that an absent object is a mistake, and not installed separately.
+
+``title`` names the absent object, as in ``Secret shop/db``. ``user`` names the object that refers
+to it, in the same form.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +37,11 @@ _KINDS_STORED_IN_GIT = ("ConfigMap", "PersistentVolumeClaim", "ServiceAccount")
 
 def same_name_in_other_namespaces(manifests: Manifests, title: str) -> list[str]:
     """Return the objects of this kind and name in other namespaces."""
-    wanted = split_kind_and_key(title)[::2]
+    kind_and_name = split_kind_and_key(title)[::2]
     return sorted(
-        e for e in declared_names(manifests) - {title} if split_kind_and_key(e)[::2] == wanted
+        e
+        for e in declared_names(manifests) - {title}
+        if split_kind_and_key(e)[::2] == kind_and_name
     )
 
 
@@ -59,14 +65,20 @@ def find_unlisted_file(manifests: Manifests, title: str, user: str) -> str:
 
     That is no evidence for Secrets and samples, which are left out in order to be applied by hand.
     """
-    wanted, place = split_kind_and_key(title)[::2], release_index_of(manifests).place_of(user)
-    if place is None or wanted[0] == "Secret":
+    kind_and_name, location = (
+        split_kind_and_key(title)[::2],
+        release_index_of(manifests).place_of(user),
+    )
+    if location is None or kind_and_name[0] == "Secret":
         return ""
     files = (
-        Path(each.place.file) for each in manifests.unlisted if wanted == (each.kind, each.name)
+        Path(each.place.file)
+        for each in manifests.unlisted
+        if kind_and_name == (each.kind, each.name)
     )
-    beside = (each for each in files if each.parent == Path(place.file).parent)
-    return next((str(e) for e in beside if not re.search("ample|template", e.name)), "")
+    siblings = (each for each in files if each.parent == Path(location.file).parent)
+    # "ample" matches both "sample" and "example".
+    return next((str(e) for e in siblings if not re.search("ample|template", e.name)), "")
 
 
 def is_expected_in_release(manifests: Manifests, title: str, user: str) -> bool:
@@ -109,5 +121,9 @@ def _implies_stored_in_git(manifests: Manifests, namesake: str, user: str) -> bo
     releases = release_index_of(manifests)
     if namesake.startswith("Secret "):
         return releases.are_together(user, namesake)
-    its, own = releases.place_of(namesake), releases.place_of(user)
-    return bool(its and own and Path(its.file).is_relative_to(Path(own.file).parent))
+    other_location, user_location = releases.place_of(namesake), releases.place_of(user)
+    return bool(
+        other_location
+        and user_location
+        and Path(other_location.file).is_relative_to(Path(user_location.file).parent)
+    )

@@ -97,10 +97,10 @@ def _generate_replicas(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], st
     )
     current = [facts.pods[key] for key in facts.members.get(owner, ())]
     if workload is not None:
-        written = workload.spec.template.spec
+        template = workload.spec.template.spec
         current = [pod for pod in current if not is_more_demanding(spec, pod.spec)]
         if facts.creator.is_governed(owner.namespace):
-            current = [pod for pod in current if _has_limits_of(written, pod.spec)]
+            current = [pod for pod in current if _has_limits_of(template, pod.spec)]
     if current:
         newest = max(current, key=lambda pod: pod.metadata.creation_timestamp)
         copied = facts.creator.review_copy(newest, workload)
@@ -157,9 +157,9 @@ def create_daemon_pods(facts: PodIndex, owner: Owner, nodes: Sequence[Node]) -> 
 
 def create_missing_daemon_pods(facts: PodIndex, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for those of the nodes that have none."""
-    served = {daemon_pod_node(facts.pods[key]) for key in facts.members.get(owner, ())}
+    nodes_with_pod = {daemon_pod_node(facts.pods[key]) for key in facts.members.get(owner, ())}
     return create_daemon_pods(
-        facts, owner, [node for node in nodes if node.metadata.name not in served]
+        facts, owner, [node for node in nodes if node.metadata.name not in nodes_with_pod]
     )
 
 

@@ -62,7 +62,7 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
         return nodes
-    number, room = _compute_pool_size(all_pod_sources(manifests))
+    number, allocatable = _compute_pool_size(all_pod_sources(manifests))
     keys = {
         each.topology_key
         for w in all_pod_sources(manifests)
@@ -76,7 +76,8 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
     )
     for labels in _choose_pools(all_pod_sources(manifests)):
         nodes += tuple(
-            _generate_node(len(nodes) + nth, domains | labels, room) for nth in range(number)
+            _generate_node(len(nodes) + index, domains | labels, allocatable)
+            for index in range(number)
         )
     return _with_named_nodes(manifests, nodes, domains)
 
@@ -92,8 +93,8 @@ def _with_named_nodes(
     hosts: dict[str, PoolLabels] = {}
     for spec in (each.spec for each in workloads):
         terms = node_affinity_terms(spec) or ()
-        given = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
-        for name in (given,) if given else node_names_in_affinity(terms):
+        node_name = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
+        for name in (node_name,) if node_name else node_names_in_affinity(terms):
             hosts.setdefault(name, {}).update(_required_labels(terms, spec.node_selector))
     shared = _choose_pools(workloads)[0]
     for volume in manifests.of_kind("PersistentVolume"):
@@ -103,13 +104,15 @@ def _with_named_nodes(
             spare = () if labels in hosts.values() else (f"n{len(nodes) + len(hosts) + 1}",)
             for name in node_names_in_affinity(terms) or spare:
                 hosts.setdefault(name, {}).update(labels)
-    room = {
+    allocatable = {
         name: amount * (len(nodes) if name != "pods" else 1)
         for name, amount in nodes[0].status.allocatable.items()
     }
     for name in sorted(hosts.keys() - {each.metadata.name for each in nodes})[: POOL_SIZES[-1]]:
         if _NODE_NAME.fullmatch(name):
-            nodes += (_generate_node(len(nodes), domains | shared | hosts[name], room, name),)
+            nodes += (
+                _generate_node(len(nodes), domains | shared | hosts[name], allocatable, name),
+            )
     return nodes
 
 
@@ -132,11 +135,11 @@ def node_names_in_affinity(terms: Sequence[NodeSelectorTerm]) -> list[str]:
 
 def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
     """Raise ``BadInput`` if a pod must spread over one of ``keys``, which are not label names."""
-    for obj, place in zip(manifests.objects, manifests.places, strict=False):
+    for obj, location in zip(manifests.objects, manifests.places, strict=False):
         pod = representative_pod(obj)
         for each in () if pod is None else hard_spread_constraints(pod.spec):
             if each.topology_key in keys and each.when_unsatisfiable == "DoNotSchedule":
-                raise place.error(
+                raise location.error(
                     f"topologyKey {each.topology_key!r} is not a valid label name, so no node can "
                     "have it and the pods stay Pending; use a key such as kubernetes.io/hostname"
                 )
@@ -162,29 +165,32 @@ def _compute_pool_size(workloads: Sequence[Workload]) -> tuple[int, dict[str, in
 
     def share(name: str, nodes: int) -> int:
         amounts = [(each, requests.get(name, 0)) for each, requests in demands]
-        everywhere = sum(amount for each, amount in amounts if each.kind == "DaemonSet")
-        spread = sum(each.replicas * amount for each, amount in amounts)
+        daemon_total = sum(amount for each, amount in amounts if each.kind == "DaemonSet")
+        replica_total = sum(each.replicas * amount for each, amount in amounts)
         largest = max((amount for _, amount in amounts), default=0)
-        return everywhere + largest + -(-spread // (nodes // 3 * 2))
+        # What one node needs: its DaemonSet pods, one extra pod, and its share of all replicas
+        # (rounded up) when only two of the three zones are up.
+        return daemon_total + largest + -(-replica_total // (nodes // 3 * 2))
 
     capacities = [
-        {name: size * has for name, has in SMALLEST_NODE.items()} | {"pods": PODS_PER_NODE}
+        {name: size * amount_per_node for name, amount_per_node in SMALLEST_NODE.items()}
+        | {"pods": PODS_PER_NODE}
         for size in NODE_SIZE_FACTORS
     ]
-    apart = (
+    exclusive_counts = (
         each.replicas + (each.kind == "Deployment")
         for each in workloads
         if one_pod_per_node_reason(each)
     )
-    least = min(max(apart, default=0), POOL_SIZES[-1])
-    enough = (
+    min_nodes = min(max(exclusive_counts, default=0), POOL_SIZES[-1])
+    sufficient = (
         (number, capacity)
         for number in POOL_SIZES
-        if number >= least
+        if number >= min_nodes
         for capacity in capacities
-        if all(share(name, number) <= has for name, has in capacity.items())
+        if all(share(name, number) <= amount_per_node for name, amount_per_node in capacity.items())
     )
-    number, capacity = next(enough, (POOL_SIZES[0], capacities[-1]))
+    number, capacity = next(sufficient, (POOL_SIZES[0], capacities[-1]))
     devices = {name for _, requests in demands for name in requests} - capacity.keys()
     return number, capacity | {name: share(name, number) for name in devices}
 
@@ -201,9 +207,9 @@ def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
     }.values():
         wanted = _required_labels(node_affinity_terms(spec) or (), spec.node_selector)
         for labels, members in pools:
-            more = {} if _matches_pool(labels, spec) else wanted
-            if all(_matches_pool(labels | more, each) for each in (*members, spec)):
-                labels.update(more)
+            added = {} if _matches_pool(labels, spec) else wanted
+            if all(_matches_pool(labels | added, each) for each in (*members, spec)):
+                labels.update(added)
                 members.append(spec)
                 break
         else:
@@ -224,14 +230,16 @@ def _required_labels(terms: Sequence[NodeSelectorTerm], selector: Mapping[str, s
 
 
 def _matches_pool(labels: PoolLabels, spec: PodSpec) -> bool:
-    nodes = (_generate_node(nth, labels, {}).metadata for nth in range(len(ZONES)))
+    nodes = (_generate_node(index, labels, {}).metadata for index in range(len(ZONES)))
     terms = node_affinity_terms(spec)
     return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
 
 
-def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int], name: str = "") -> Node:
-    node = example_node(name or f"n{nth + 1}", ZONES[nth % len(ZONES)])
-    own = {key: values[nth % len(values)] for key, values in labels.items()}
+def _generate_node(
+    index: int, labels: PoolLabels, capacity: dict[str, int], name: str = ""
+) -> Node:
+    node = example_node(name or f"n{index + 1}", ZONES[index % len(ZONES)])
+    own = {key: values[index % len(values)] for key, values in labels.items()}
     return evolve(
         node,
         metadata=evolve(node.metadata, labels=node.metadata.labels.update(KUBELET_LABELS | own)),
@@ -241,22 +249,25 @@ def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int], name:
 
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
-    room, last = nodes[0].status.allocatable, nodes[-1].metadata.name
-    cpu, memory, disk = (format_resource_quantity(name, room[name]) for name in SMALLEST_NODE)
+    allocatable, last = nodes[0].status.allocatable, nodes[-1].metadata.name
+    cpu, memory, disk = (
+        format_resource_quantity(name, allocatable[name]) for name in SMALLEST_NODE
+    )
     size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
-    special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
+    special = {name for name in allocatable if name not in (*SMALLEST_NODE, "pods")} | {
         f"{key}={value}"
-        for nth, node in enumerate(nodes)
+        for index, node in enumerate(nodes)
         for key, value in node.metadata.labels.items()
-        if _generate_node(nth, {}, {}).metadata.labels.get(key) != value
+        if _generate_node(index, {}, {}).metadata.labels.get(key) != value
     }
-    more = (
+    suffix = (
         f"; your nodes also need these labels and resources: {', '.join(sorted(special))}"
         if special
         else ""
     )
     return (
-        f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to {last} (each {size}){more}"
+        f"no Nodes in the manifests: generated {len(nodes)} "
+        f"nodes, n1 to {last} (each {size}){suffix}"
     )
 
 

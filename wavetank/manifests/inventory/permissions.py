@@ -84,14 +84,14 @@ def required_accesses_of(manifests: Manifests, workload: Workload) -> Iterator[R
     in_namespace = (
         m for m in manifests.of_kind("ConfigMap") if m.metadata.namespace == workload.namespace
     )
-    maps = {each.metadata.name: each.data for each in in_namespace}
+    config_maps = {each.metadata.name: each.data for each in in_namespace}
     mounted = (
         nested_object(v, "configMap").get("name")
         for _, v in enumerate_list_field(workload.spec.rest, "volumes")
     )
-    files = "\n".join(text for name in mounted for text in maps.get(name, {}).values())
+    files = "\n".join(text for name in mounted for text in config_maps.get(name, {}).values())
     for container in (*workload.spec.init_containers, *workload.spec.containers):
-        env = _container_environment(container, workload.namespace, maps)
+        env = _container_environment(container, workload.namespace, config_maps)
         words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
         text = _expand_variables(" ".join(words), env)
         settings = _parse_flags_and_env(text, env)
@@ -109,13 +109,13 @@ _OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
 
 
 def _container_environment(
-    container: Container, namespace: str, maps: Mapping[str, Mapping[str, str]]
+    container: Container, namespace: str, config_maps: Mapping[str, Mapping[str, str]]
 ) -> dict[str, str]:
     """Return the container's variables. A value that is only known at run time is ``$NAME``."""
     found = {
         string_field(source, "prefix") + key: value
         for _, source in enumerate_list_field(container.rest, "envFrom")
-        for key, value in maps.get(
+        for key, value in config_maps.get(
             string_field(nested_object(source, "configMapRef"), "name"), {}
         ).items()
     }
@@ -130,7 +130,7 @@ def _container_environment(
 
 def _expand_variables(text: str, env: Mapping[str, str]) -> str:
     return _VARIABLE_REFERENCE.sub(
-        lambda found: env.get(found[1] or found[2] or found[3]) or found[0], text
+        lambda match: env.get(match[1] or match[2] or match[3]) or match[0], text
     )
 
 
@@ -187,21 +187,22 @@ _FALSE_STRINGS = ("false", "0", "no", "off")
 
 
 def _leader_election_accesses(
-    settings: Mapping[str, tuple[str, str]], own: str
+    settings: Mapping[str, tuple[str, str]], pod_namespace: str
 ) -> Iterator[RequiredAccess]:
     def find(pattern: re.Pattern[str]) -> tuple[str, str]:
         return next((each for name, each in settings.items() if pattern.fullmatch(name)), ("", ""))
 
-    switch, namespace, name = (
+    # Each is (value, the setting as written), or ("", "") if it is not set.
+    enable, namespace, name = (
         find(_ENABLE_ELECTION_SETTING),
         find(_LEASE_NAMESPACE),
         find(_LEASE_NAME),
     )
-    evidence = namespace[1] or switch[1] or name[1]
-    is_off = switch[0].lower() in _FALSE_STRINGS or find(_DISABLE_ELECTION_SETTING)[
+    evidence = namespace[1] or enable[1] or name[1]
+    is_off = enable[0].lower() in _FALSE_STRINGS or find(_DISABLE_ELECTION_SETTING)[
         0
     ].lower() not in ("", *_FALSE_STRINGS)
-    is_unknown = "$" in switch[0] + namespace[0]
+    is_unknown = "$" in enable[0] + namespace[0]
     if (
         not evidence
         or is_off
@@ -210,12 +211,16 @@ def _leader_election_accesses(
     ):
         return
     # Without a setting, programs use their own namespace, kube-system, or that of --namespace.
-    usual = (own, "kube-system", settings.get("namespace", (own,))[0])
+    default_namespaces = (
+        pod_namespace,
+        "kube-system",
+        settings.get("namespace", (pod_namespace,))[0],
+    )
     lease = name[0] if _OBJECT_NAME.fullmatch(name[0]) else ANY_NAME
     yield RequiredAccess(
         "elects a leader with " + ("a Lease" if lease == ANY_NAME else f"the Lease {lease}"),
         evidence,
-        (namespace[0],) if namespace[0] else usual,
+        (namespace[0],) if namespace[0] else default_namespaces,
         tuple(
             AccessAttributes(verb, *LEASE_GROUP_RESOURCE, name="" if verb == "create" else lease)
             for verb in ("get", "create", "update")
@@ -248,12 +253,12 @@ _UNANALYZABLE_KUBECTL_OPTION = re.compile(
 )
 
 
-def _kubectl_accesses(script: str, own: str) -> Iterator[RequiredAccess]:
+def _kubectl_accesses(script: str, pod_namespace: str) -> Iterator[RequiredAccess]:
     for command in _KUBECTL_INVOCATION.finditer(script.replace("\\\n", " ")):
         line = " " + re.sub("[\"']", "", command[1]).strip()
         words = _KUBECTL_OPTION.sub("", line).replace("rollout ", "rollout-").split()
-        stated = _NAMESPACE_OPTION.search(line)
-        namespace = stated[1] if stated else own
+        namespace_option = _NAMESPACE_OPTION.search(line)
+        namespace = namespace_option[1] if namespace_option else pod_namespace
         verb = _VERB_BY_KUBECTL_COMMAND.get(words[0].replace("-", " ")) if len(words) > 1 else None
         if (
             verb is None
@@ -263,10 +268,10 @@ def _kubectl_accesses(script: str, own: str) -> Iterator[RequiredAccess]:
             continue
         kind, _, name = words[1].lower().partition("/")
         name = name or "".join(words[2:3])
-        row = next(
+        kind_info = next(
             (r for r in KIND_TABLE if kind in (r.plural, r.kind.lower(), *r.short_names)), None
         )
-        if row is None:
+        if kind_info is None:
             continue
         if verb == "create" or not name:
             verb, name = (
@@ -275,11 +280,11 @@ def _kubectl_accesses(script: str, own: str) -> Iterator[RequiredAccess]:
             )
         elif not _OBJECT_NAME.fullmatch(name):
             name = ANY_NAME
-        resource = f"{row.plural}/scale" if words[0] == "scale" else row.plural
-        is_everywhere = not row.namespaced or re.search(r" (-A|--all-namespaces)\b", line)
+        resource = f"{kind_info.plural}/scale" if words[0] == "scale" else kind_info.plural
+        is_everywhere = not kind_info.namespaced or re.search(r" (-A|--all-namespaces)\b", line)
         yield RequiredAccess(
             "runs kubectl",
             f"kubectl {' '.join(words[:2]).replace('rollout-', 'rollout ')}",
             ("" if is_everywhere else namespace,),
-            (AccessAttributes(verb, row.group, resource, name=name),),
+            (AccessAttributes(verb, kind_info.group, resource, name=name),),
         )

@@ -58,15 +58,15 @@ class PodCreator:
     def __init__(self, admission: AdmissionPolicy) -> None:
         self.admission, self.quotas = admission, QuotaLedger(admission)
         self._claims: set[str] = set()
-        self._with_replica_set: set[str] = set()
+        self._charged_deployments: set[str] = set()
         self._unchanged: dict[tuple[int, int], bool] = {}
-        self._copies: dict[tuple[int, int], AdmissionReview] = {}
+        self._copy_reviews: dict[tuple[int, int], AdmissionReview] = {}
 
     def copy(self) -> Self:
         """Return a creator in the same state, to be used independently."""
         other = copy(self)
         other.quotas, other._claims = self.quotas.copy(), set(self._claims)
-        other._with_replica_set, other._unchanged = set(self._with_replica_set), {}
+        other._charged_deployments, other._unchanged = set(self._charged_deployments), {}
         return other
 
     def is_governed(self, namespace: str) -> bool:
@@ -79,13 +79,17 @@ class PodCreator:
         if self.quotas.counts_any_of("ReplicaSet"):
             self.quotas.charge(manifests.of_kind("ReplicaSet"))
             for replica_set in manifests.of_kind("ReplicaSet"):
-                if (above := controller_of(replica_set)) is not None:
-                    self._with_replica_set.add(f"{replica_set.metadata.namespace}/{above.name}")
+                if (controller := controller_of(replica_set)) is not None:
+                    self._charged_deployments.add(
+                        f"{replica_set.metadata.namespace}/{controller.name}"
+                    )
         claims = {key_of(each): each for each in manifests.of_kind("PersistentVolumeClaim")}
         if self.quotas.counts_any_of("PersistentVolumeClaim"):
-            sets = {key_of(each): each for each in manifests.of_kind("StatefulSet")}
-            for pod in pods if sets else ():  # a member has its claims even if the input lacks them
-                owner = sets.get(key_of(pod).rpartition("-")[0])
+            stateful_sets = {key_of(each): each for each in manifests.of_kind("StatefulSet")}
+            for pod in (
+                pods if stateful_sets else ()
+            ):  # a member has its claims even if the input lacks them
+                owner = stateful_sets.get(key_of(pod).rpartition("-")[0])
                 if owner is not None and ordinal_of(pod) >= 0:
                     for claim in build_pod_claims(owner, ordinal_of(pod)):
                         claims.setdefault(key_of(claim), claim)
@@ -128,24 +132,28 @@ class PodCreator:
         A live workload whose pods the input omits already has the pods that its status counts.
         They are charged, and never rejected.
         """
-        done = 0 if existing or owner is None else min(count, _pods_in_status(owner))
+        created = 0 if existing or owner is None else min(count, _pods_in_status(owner))
         if not (rejection or self.is_governed(pod.metadata.namespace)):
             return PodCreationResult(count)
         is_deployment = owner is not None and owner.kind == "Deployment"
-        if is_deployment and (rejections := self.create_replica_set(owner, bool(existing or done))):
+        if is_deployment and (
+            rejections := self.create_replica_set(owner, bool(existing or created))
+        ):
             return PodCreationResult(count, rejections if count else ())
-        self.quotas.charge((pod,), done)
+        self.quotas.charge((pod,), created)
         if ordinals and self._restricts_claims_of(owner):
-            for ordinal in ordinals[:done]:
+            for ordinal in ordinals[:created]:
                 self._create_claims(self._missing_claims(owner, ordinal))
-            missing = (self._missing_claims(owner, ordinal) for ordinal in ordinals[done:count])
-            for _, alike in groupby(missing, key=lambda claims: [claim.spec for claim in claims]):
-                members = list(alike)
+            missing = (self._missing_claims(owner, ordinal) for ordinal in ordinals[created:count])
+            for _, same_claims in groupby(
+                missing, key=lambda claims: [claim.spec for claim in claims]
+            ):
+                members = list(same_claims)
                 if rejections := self._create_members(members, pod, rejection):
-                    return PodCreationResult(count, _offset_rejections(rejections, done))
-                done += len(members)
+                    return PodCreationResult(count, _offset_rejections(rejections, created))
+                created += len(members)
         return PodCreationResult(
-            count, _offset_rejections(self._create([pod], rejection, count - done), done)
+            count, _offset_rejections(self._create([pod], rejection, count - created), created)
         )
 
     def _create(
@@ -161,14 +169,14 @@ class PodCreator:
     def create_replica_set(self, deployment: Any, exists: bool) -> tuple[AdmissionRejection, ...]:
         """Charge the Deployment's first ReplicaSet, which is never rejected if it ``exists``."""
         key = key_of(deployment)
-        if key in self._with_replica_set or not self.quotas.counts_any_of("ReplicaSet"):
+        if key in self._charged_deployments or not self.quotas.counts_any_of("ReplicaSet"):
             return ()
         replica_set = replica_set_of(deployment)
         if exists or deployment.metadata.uid:
             self.quotas.charge((replica_set,))
         elif rejections := self._create([replica_set], "", 1):
             return rejections
-        self._with_replica_set.add(key)
+        self._charged_deployments.add(key)
         return ()
 
     def _restricts_claims_of(self, owner: Any) -> bool:
@@ -211,14 +219,14 @@ class PodCreator:
         if pod.metadata.namespace not in self.admission.restricted:
             return AdmissionReview(pod.spec)
         key = self.admission.shape_of(pod), id(owner)
-        if key not in self._copies:
+        if key not in self._copy_reviews:
             spec = pod.spec
             template = spec if owner is None else owner.spec.template.spec
             if _resources_of(template) != _resources_of(spec):
                 admitted = self.admission.review(Pod(pod.metadata, template), is_copy=True).spec
                 spec = _without_defaults(spec, template, admitted)
-            self._copies[key] = self.admission.review(Pod(pod.metadata, spec), is_copy=True)
-        spec, rejection = self._copies[key]
+            self._copy_reviews[key] = self.admission.review(Pod(pod.metadata, spec), is_copy=True)
+        spec, rejection = self._copy_reviews[key]
         return AdmissionReview(with_admitted_fields(pod.spec, spec), rejection)
 
     def is_replaced_unchanged(self, pod: Pod, owner: Any) -> bool:

@@ -99,7 +99,9 @@ class PodIndex:
         """Deprecated: by namespace, (quota, resource, amount) for each usage above its limit."""
         warn_deprecated("Facts.excess", "PodIndex.creator.quotas")
         quotas = self.creator.quotas
-        return {space: quotas.excess(space) for space in quotas.by_namespace} | self._excess
+        return {
+            namespace: quotas.excess(namespace) for namespace in quotas.by_namespace
+        } | self._excess
 
     def assume(self, sentence: str, *about: str) -> None:
         """Record an assumption about these objects. Each sentence is reported once."""
@@ -128,13 +130,16 @@ class PodIndex:
         An operator's budget that never allows a disruption is dropped: it holds the pods until the
         operator has moved them, as a database operator does with its primary.
         """
-        alike: dict[str, dict[Any, list[str]]] = defaultdict(lambda: defaultdict(list))
+        keys_by_labels: dict[str, dict[Any, list[str]]] = defaultdict(lambda: defaultdict(list))
         for key, pod in self.pods.items() if self.objects[PodDisruptionBudget.kind] else ():
-            alike[pod.metadata.namespace][pod.metadata.labels].append(key)
+            keys_by_labels[pod.metadata.namespace][pod.metadata.labels].append(key)
         for budget in tuple(self.objects[PodDisruptionBudget.kind]):
-            groups, selector = alike[budget.metadata.namespace].items(), budget.spec.selector
-            keys = [key for labels, some in groups if matches(selector, labels) for key in some]
-            status = self._needs(budget, keys)
+            groups, selector = (
+                keys_by_labels[budget.metadata.namespace].items(),
+                budget.spec.selector,
+            )
+            keys = [key for labels, group in groups if matches(selector, labels) for key in group]
+            status = self._budget_status(budget, keys)
             if (
                 keys
                 and owning_custom_resource(budget)
@@ -147,7 +152,9 @@ class PodIndex:
             for key in keys:
                 self.guards[key] = (*self.guards.get(key, ()), key_of(budget))
 
-    def _needs(self, budget: PodDisruptionBudget, keys: Iterable[str]) -> PodDisruptionBudgetStatus:
+    def _budget_status(
+        self, budget: PodDisruptionBudget, keys: Iterable[str]
+    ) -> PodDisruptionBudgetStatus:
         owners = Counter(self.owners[key] for key in keys)
         found = compute_budget_status(
             budget, [OwnedPods(o.kind, n, self._scale(o, n)) for o, n in owners.items()]

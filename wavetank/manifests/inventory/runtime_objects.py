@@ -161,9 +161,9 @@ def _jobs_by_created_object(manifests: Manifests) -> dict[str, list[Workload]]:
 def is_filled_at_runtime(manifests: Manifests, obj: Any) -> bool:
     """Return whether a controller, or a Job that names it and may write it, adds keys to it."""
     meta = obj.metadata
-    marks = (*meta.annotations, *meta.labels)
-    if "kubernetes.io/service-account.name" in marks or any(
-        map(_KEY_INJECTION_ANNOTATION.search, marks)
+    metadata_keys = (*meta.annotations, *meta.labels)
+    if "kubernetes.io/service-account.name" in metadata_keys or any(
+        map(_KEY_INJECTION_ANNOTATION.search, metadata_keys)
     ):
         return True
     return any(

@@ -16,10 +16,15 @@ def is_typo(one: str, other: str) -> bool:
         return False
     a, b = differing[0]
     edits = [each for each in SequenceMatcher(None, a, b).get_opcodes() if each[0] != "equal"]
-    size, length = sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits), max(len(a), len(b))
-    if size == 1:
+    distance, length = (
+        sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits),
+        max(len(a), len(b)),
+    )
+    # Short words often differ by a letter or two and are still different words, so each edit
+    # distance needs a minimum length. Swapped letters count from three letters on.
+    if distance == 1:
         return length >= (4 if len(a) != len(b) else 5)
-    return size == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
+    return distance == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
 
 
 def normalize_service_name(name: str) -> str:
@@ -31,7 +36,7 @@ def differs_by_inserted_words(one: str, other: str) -> bool:
     """Return whether one name is the other with words inserted: ``a-b-db`` and ``a-db``."""
     short, long = sorted((one.split("-"), other.split("-")), key=len)
     return len(short) < len(long) and any(
-        short == long[:at] + long[at - len(short) :] for at in range(1, len(short))
+        short == long[:split] + long[split - len(short) :] for split in range(1, len(short))
     )
 
 

@@ -1,7 +1,8 @@
-"""What may supply an object that the input lacks. Such an object is unknown, and not missing.
+"""What may supply an object that the input lacks, which is then unknown and not missing.
 
 Objects are named as in findings: ``Secret shop/db``, ``ClusterRole view``. ``Pod shop/`` stands for
-any pod in that namespace.
+any pod in that namespace. ``title`` names the absent object, and ``user`` the object that refers to
+it.
 """
 
 from __future__ import annotations
@@ -79,8 +80,14 @@ def find_supplier(
     if not (found or by_name) and _is_unmanaged_by_releases(manifests, kind, namespace):
         found = CLUSTER_SUPPLIER
     prefix = title.removesuffix(name)
-    beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
-    return "" if found and any(is_misspelling(manifests, name, each) for each in beside) else found
+    sibling_names = (
+        e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix)
+    )
+    return (
+        ""
+        if found and any(is_misspelling(manifests, name, each) for each in sibling_names)
+        else found
+    )
 
 
 def is_misspelling(manifests: Manifests, name: str, other: str) -> bool:
@@ -88,6 +95,7 @@ def is_misspelling(manifests: Manifests, name: str, other: str) -> bool:
     if not is_typo(name, other):
         return False
     words = {word for each in all_pod_sources(manifests) for word in each.name.split("-")}
+    # It is no typo if both of the differing words occur in names of workloads.
     return not {*name.split("-")} ^ {*other.split("-")} <= words
 
 
@@ -98,8 +106,8 @@ def find_unchecked_declaration(manifests: Manifests, title: str, user: str) -> s
         return next(_unchecked_selector_matches(manifests, user), "")
     for each in (e for e in manifests.resources if e.title == title):
         return f"the {each.data['apiVersion']} object in {each.place.file}"
-    if place := manifests.elsewhere.get(title):
-        return place.release or f"file {place.file}"
+    if location := manifests.elsewhere.get(title):
+        return location.release or f"file {location.file}"
     named = (
         each for each in manifests.unread if name and split_kind_and_key(each.title)[2] == name
     )
@@ -108,8 +116,11 @@ def find_unchecked_declaration(manifests: Manifests, title: str, user: str) -> s
 
 def find_partly_read_release(manifests: Manifests, title: str, user: str) -> str:
     """Return the user's own release if a part was not read, such as a plugin that adds Secrets."""
-    (kind, namespace, name), own = split_kind_and_key(title), release_index_of(manifests).of(user)
-    parts = (each for each in manifests.unread if each.title == own or each.kinds)
+    (kind, namespace, name), user_release = (
+        split_kind_and_key(title),
+        release_index_of(manifests).of(user),
+    )
+    parts = (each for each in manifests.unread if each.title == user_release or each.kinds)
     found = next((each.title for each in parts if each.may_supply(kind, namespace, name)), "")
     return found if name and found and find_supplier(manifests, title, user) else ""
 
@@ -122,10 +133,13 @@ def _unchecked_selector_matches(manifests: Manifests, user: str) -> Iterator[str
             continue
         selector = LabelSelector(obj.spec.selector) if kind == "Service" else obj.spec.selector
         for each in manifests.unseen_pods:
-            may_meet = each.namespace == namespace or "default" in (each.namespace, namespace)
+            may_share_namespace = each.namespace == namespace or "default" in (
+                each.namespace,
+                namespace,
+            )
             labels = FrozenMap({key: str(value) for key, value in each.pod_labels.items()})
-            is_rival = each.title in declared_names(manifests)
-            if may_meet and not is_rival and matches(selector, labels):
+            is_declared = each.title in declared_names(manifests)
+            if may_share_namespace and not is_declared and matches(selector, labels):
                 where = each.place.release or f"file {each.place.file}"
                 yield each.title if each.title in invalid else where
 
@@ -139,8 +153,8 @@ def _candidate_suppliers(
         yield CLUSTER_SUPPLIER
     if kind in ("Secret", "ConfigMap"):
         yield from (f"a copy of {each}" for each in _replication_sources(manifests, kind, name))
-    for resource, words in _operator_managed_resources(manifests):
-        if _operator_may_create(resource, words, kind, namespace, name):
+    for resource, spec_strings in _operator_managed_resources(manifests):
+        if _operator_may_create(resource, spec_strings, kind, namespace, name):
             yield f"the operator of {resource.title}"
     yield from _releases_with_same_name(manifests, title, user)
     # A release can install outside its own namespace.
@@ -173,24 +187,24 @@ def _releases_with_same_name(manifests: Manifests, title: str, user: str) -> Ite
     is_movable = namespace == "default" and releases.is_undeployed(user)
     is_chart = releases.of(user).startswith("chart ")
     for obj in manifests.of_kind(kind):
-        may_meet = is_movable or (
+        may_share_namespace = is_movable or (
             obj.metadata.namespace == "default" and releases.is_undeployed(obj)
         )
         if (
             obj.metadata.name == name
-            and may_meet
+            and may_share_namespace
             and (is_chart or releases.are_separate(user, obj))
         ):
             yield f"depending on the install namespace, {releases.of(obj)}"
     has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
-    for other, place in manifests.elsewhere.items():
+    for other, location in manifests.elsewhere.items():
         its_kind, its_namespace, its_name = split_kind_and_key(other)
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
         is_same |= its_kind == HELM_RELEASE_PSEUDO_KIND and f"{name}-".startswith(f"{its_name}-")
-        may_meet = is_movable or its_namespace in (namespace, "default")
-        if (is_same or has_pods) and may_meet:
-            yield (place.release or f"file {place.file}") if is_same else "another release"
+        may_share_namespace = is_movable or its_namespace in (namespace, "default")
+        if (is_same or has_pods) and may_share_namespace:
+            yield (location.release or f"file {location.file}") if is_same else "another release"
 
 
 def _is_unmanaged_by_releases(manifests: Manifests, kind: str, namespace: str) -> bool:
@@ -268,18 +282,24 @@ def _operator_managed_resources(manifests: Manifests) -> list[tuple[Resource, fr
 
 
 def _operator_may_create(
-    resource: Resource, words: frozenset[str], kind: str, namespace: str, name: str
+    resource: Resource, spec_strings: frozenset[str], kind: str, namespace: str, name: str
 ) -> bool:
     """Operators name an object as a resource says, or after the resource, its kind or its group."""
     is_named = _contains_name_segment(name, resource.name)
     if resource.kind == "Gateway":
         return is_named and kind in ("Service", "Deployment", "ServiceAccount")
     if not may_create_pods(resource.qualified_kind):
-        is_near = namespace == resource.namespace or resource.kind.startswith(("Cluster", "Bundle"))
-        is_given = name == resource.name or name in words
-        return is_near and is_given and kind in ("Secret", "ConfigMap")
+        is_in_scope = namespace == resource.namespace or resource.kind.startswith(
+            ("Cluster", "Bundle")
+        )
+        is_given = name == resource.name or name in spec_strings
+        return is_in_scope and is_given and kind in ("Secret", "ConfigMap")
     is_unscoped = resource.namespace == "default" and not resource.get("metadata.namespace")
-    if namespace not in ("", resource.namespace, resource.name, *words):
-        return is_unscoped and (is_named or name in words)
-    families = resource.qualified_kind.lower().split(".")[:-1]
-    return is_named or name in words or any(_contains_name_segment(name, each) for each in families)
+    if namespace not in ("", resource.namespace, resource.name, *spec_strings):
+        return is_unscoped and (is_named or name in spec_strings)
+    kind_and_group_parts = resource.qualified_kind.lower().split(".")[:-1]
+    return (
+        is_named
+        or name in spec_strings
+        or any(_contains_name_segment(name, each) for each in kind_and_group_parts)
+    )

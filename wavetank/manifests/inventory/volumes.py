@@ -49,10 +49,10 @@ def bind_claim(storage: CachedStorage, key: str, node: Node | None) -> CachedSto
 
     ``node`` is the node of the claim's pod, or None while the pod is pending.
     """
-    space, _, name = key.partition("/")
+    namespace, _, name = key.partition("/")
     claim = storage.claims.get(key)
     if claim is None:
-        return _with_bound_claim(storage, PersistentVolumeClaim(ObjectMeta(name, space)), None)
+        return _with_bound_claim(storage, PersistentVolumeClaim(ObjectMeta(name, namespace)), None)
     if claim.status.phase == BOUND:
         return storage
     if claim.spec.rest.get("volumeName"):
@@ -64,7 +64,7 @@ def bind_claim(storage: CachedStorage, key: str, node: Node | None) -> CachedSto
     if volume is None and storage_class is not None and storage_class.provisioner == NO_PROVISIONER:
         return storage
     if volume is None and storage_class is not None and node is not None:
-        unique = evolve(claim.metadata, uid=Uid(f"{space}.{name}"))
+        unique = evolve(claim.metadata, uid=Uid(f"{namespace}.{name}"))
         volume = build_provisioned_volume(evolve(claim, metadata=unique), storage_class, node)
     return _with_bound_claim(storage, claim, volume)
 

@@ -138,9 +138,9 @@ def top_level_workloads(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the workloads that have no controller, except DaemonSets (see
     :func:`daemon_sets_of`).
     """
-    every = all_workloads(manifests)
+    workloads = all_workloads(manifests)
     return tuple(
-        w for w in every if w.kind in REPLICATED_KINDS and controller_of(w.template_of) is None
+        w for w in workloads if w.kind in REPLICATED_KINDS and controller_of(w.template_of) is None
     )
 
 
@@ -209,6 +209,7 @@ def _index_by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Wo
         added = [dict.fromkeys(_JOB_NAME_LABELS, each.name) if each.kind == "Job" else {}]
         if each.kind == "StatefulSet":
             start = each.template_of.spec.start
+            # Each member has labels of its own. Only the first 100 are indexed.
             numbers = range(start, start + min(each.replicas or 1, 100))
             added = [
                 dict(zip(PER_POD_LABELS, (f"{each.name}-{n}", str(n)), strict=True))
@@ -227,9 +228,10 @@ def selected_workloads(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
         selector = LabelSelector(selector) if selector else None
     if selector is None:
         return ()
-    index, space = _index_by_label(manifests), obj.metadata.namespace
+    index, namespace = _index_by_label(manifests), obj.metadata.namespace
     candidates = min(
-        (index.get((space, *by), []) for by in ((), *selector.match_labels.items())), key=len
+        (index.get((namespace, *label), []) for label in ((), *selector.match_labels.items())),
+        key=len,
     )
     return tuple(
         {each.title: each for each, labels in candidates if matches(selector, labels)}.values()
@@ -257,8 +259,8 @@ def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     """Return the labels of each namespace that is in the input or contains an object of it."""
     found = dict.fromkeys((o.metadata.namespace for o in manifests.objects), FrozenMap[str, str]())
     found["default"] = FrozenMap()
-    for space in manifests.of_kind("Namespace"):
-        found[space.metadata.name] = space.metadata.labels
+    for namespace in manifests.of_kind("Namespace"):
+        found[namespace.metadata.name] = namespace.metadata.labels
     return {
         name: FrozenMap({**dict(labels.items()), "kubernetes.io/metadata.name": name})
         for name, labels in found.items()
@@ -271,33 +273,35 @@ def resolve_namespace_selectors(spec: PodSpec, spaces: dict[str, FrozenMap[str, 
     names.
     """
 
-    def put(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:
+    def resolve(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:
         return tuple(_resolve_affinity_term(term, spaces) for term in terms)
 
     affinity = spec.affinity
     if affinity is None:
         return spec
-    near, apart = affinity.pod_affinity, affinity.pod_anti_affinity
+    pod_affinity, anti = affinity.pod_affinity, affinity.pod_anti_affinity
     return evolve(
         spec,
         affinity=evolve(
             affinity,
-            pod_affinity=None if near is None else evolve(near, required=put(near.required)),
+            pod_affinity=None
+            if pod_affinity is None
+            else evolve(pod_affinity, required=resolve(pod_affinity.required)),
             pod_anti_affinity=None
-            if apart is None
-            else evolve(apart, required=put(apart.required)),
+            if anti is None
+            else evolve(anti, required=resolve(anti.required)),
         ),
     )
 
 
 def _resolve_affinity_term(
-    term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]]
+    term: PodAffinityTerm, namespaces: dict[str, FrozenMap[str, str]]
 ) -> PodAffinityTerm:
-    wanted = term.rest.get("namespaceSelector")
-    if wanted is None:
+    raw_selector = term.rest.get("namespaceSelector")
+    if raw_selector is None:
         return term
-    selector: LabelSelector = decode(LabelSelector, thaw(wanted))
-    selected = {name for name, labels in spaces.items() if matches(selector, labels)}
+    selector: LabelSelector = decode(LabelSelector, thaw(raw_selector))
+    selected = {name for name, labels in namespaces.items() if matches(selector, labels)}
     names = sorted(selected | set(term.namespaces)) or [NO_NAMESPACE]
     return evolve(term, namespaces=tuple(names), rest=term.rest.discard("namespaceSelector"))
 

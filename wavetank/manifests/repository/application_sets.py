@@ -50,8 +50,8 @@ def render_application_set(draft: ReleaseDraft, owner: Document, known: KnownObj
     generators = _GeneratorEvaluator(draft, known, owner.get("spec.goTemplate", False))
     template, patch = owner.part("spec.template"), owner.get("spec.templatePatch")
     for generator in owner.each("spec.generators"):
-        own = generator.get(f"{_generator_type(generator)}.template", {})
-        merged = merge_values(template.item.plain(), _without_empty(own))
+        override = generator.get(f"{_generator_type(generator)}.template", {})
+        merged = merge_values(template.item.plain(), _without_empty(override))
         with draft.attempt():
             for parameters in generators.generate(generator):
                 data, text = generators.fill([merged, patch], parameters)
@@ -62,9 +62,11 @@ def render_application_set(draft: ReleaseDraft, owner: Document, known: KnownObj
 
 @frozen
 class _GeneratorEvaluator:
+    """Evaluates an ApplicationSet's generators into sets of template parameters."""
+
     draft: ReleaseDraft
     known: KnownObjects
-    is_go: bool
+    uses_go_templates: bool
 
     def generate(self, generator: Document) -> list[_Parameters]:
         name = _generator_type(generator)
@@ -98,11 +100,11 @@ class _GeneratorEvaluator:
         yield from _parse_parameters(spec.get("elementsYaml"), spec.place.file)
 
     def _git(self, spec: Document) -> Iterator[_Parameters]:
-        space, wants_files = self.draft.space, not spec.each("directories")
+        workspace, wants_files = self.draft.space, not spec.each("directories")
         entries = spec.each("files" if wants_files else "directories")
         start = os.path.dirname(re.split(r"[*?[{]", entries[0].get("path"))[0]) if entries else ""
         root = resolve_git_checkout(self.draft, spec.get("repoURL"), spec.get("revision"), start)
-        paths = {path[len(root) + 1 :] for path, _ in space.tree.walk(root)}
+        paths = {path[len(root) + 1 :] for path, _ in workspace.tree.walk(root)}
         if not wants_files:
             paths = {path[: slash.start()] for path in paths for slash in re.finditer("/", path)}
             paths = {path for path in paths if "/." not in f"/{path}"}
@@ -116,15 +118,23 @@ class _GeneratorEvaluator:
             matching = [e for e in entries if matches(path, os.path.normpath(e.get("path")))]
             if not matching or any(each.get("exclude", False) for each in matching):
                 continue
-            own = self._path_parameters(*(os.path.split(path) if wants_files else (path, "")))
-            own = {prefix: own} if (prefix := spec.get("pathParamPrefix")) else own
-            text = space.text(f"{root}/{path}") if wants_files else ""
-            yield from (each | own for each in list(_parse_parameters(text, path)) or [{}])
+            path_parameters = self._path_parameters(
+                *(os.path.split(path) if wants_files else (path, ""))
+            )
+            path_parameters = (
+                {prefix: path_parameters}
+                if (prefix := spec.get("pathParamPrefix"))
+                else path_parameters
+            )
+            text = workspace.text(f"{root}/{path}") if wants_files else ""
+            yield from (
+                each | path_parameters for each in list(_parse_parameters(text, path)) or [{}]
+            )
 
     def _path_parameters(self, folder: str, file: str) -> _Parameters:
         names = {"basename": os.path.basename(folder)} | ({"filename": file} if file else {})
         names |= {f"{key}Normalized": _normalize_dns_name(value) for key, value in names.items()}
-        if self.is_go:
+        if self.uses_go_templates:
             return {"path": {"path": folder, "segments": folder.split("/"), **names}}
         segments = {f"path[{n}]": each for n, each in enumerate(folder.split("/"))}
         return {"path": folder, **segments, **_flatten_parameters({"path": names})}
@@ -139,8 +149,8 @@ class _GeneratorEvaluator:
             labels, data = each.get("metadata.labels", {}), config_or_secret_data(each)
             is_cluster = labels.get("argocd.argoproj.io/secret-type") == "cluster"
             if is_cluster and _selector_matches(selector, labels):
-                own = {key: data.get(key) or each.name for key in IN_CLUSTER_DESTINATION}
-                found[own["server"]] = {**own, "metadata": each.get("metadata", {})}
+                cluster = {key: data.get(key) or each.name for key in IN_CLUSTER_DESTINATION}
+                found[cluster["server"]] = {**cluster, "metadata": each.get("metadata", {})}
         if all(each is IN_CLUSTER_DESTINATION for each in found.values()):
             reason = "the clusters that it selects are not in the repository"
             self.draft.skip(
@@ -175,18 +185,19 @@ class _GeneratorEvaluator:
 
     def fill(self, template: Any, parameters: _Parameters) -> Any:
         """Evaluate the templates in all strings of a value."""
-        flat = _flatten_parameters(parameters, "." if self.is_go else "")
+        flat = _flatten_parameters(parameters, "." if self.uses_go_templates else "")
         texts: list[str] = []
         _map_strings(template, lambda text: texts.append(text) if "{{" in text else None)
         results = {
             text: _TEMPLATE_PLACEHOLDER.sub(lambda tag: flat.get(tag[1], tag[0]), text)
             for text in texts
         }
-        if self.is_go and any("{{" in each for each in results.values()):
+        if self.uses_go_templates and any("{{" in each for each in results.values()):
             results = dict(zip(texts, self._evaluate(texts, parameters), strict=True))
         return _map_strings(template, lambda text: results.get(text, text))
 
     def _evaluate(self, texts: list[str], parameters: _Parameters) -> list[str]:
+        """Evaluate Go templates by rendering them as a temporary Helm chart."""
         normalize = '| lower | replace "_" "-" | replace "/" "-"'
         defined = "".join(f'{{{{define "{n}"}}}}{text}{{{{end}}}}' for n, text in enumerate(texts))
         calls = " ".join(f'(include "{n}" .Values.given)' for n in range(len(texts)))
@@ -247,6 +258,7 @@ def _selector_matches(selector: Document, labels: dict[str, str]) -> bool:
     for each in selector.each("matchExpressions"):
         value, operator = labels.get(each.get("key")), each.get("operator")
         holds = value in each.get("values", []) if operator.endswith("In") else value is not None
+        # NotIn and DoesNotExist negate In and Exists.
         if holds == ("Not" in operator):
             return False
     return all(

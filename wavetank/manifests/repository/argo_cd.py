@@ -57,13 +57,13 @@ def render_application(draft: ReleaseDraft, owner: Document, _known: KnownObject
         and not cluster.startswith(IN_CLUSTER_DESTINATION["server"])
     ):
         draft.cluster = cluster
-    single = "spec.sourceHydrator.drySource" if owner.get("spec.sourceHydrator", {}) else ""
-    for source in owner.each("spec.sources") or [owner.part(single or "spec.source")]:
+    hydrator_path = "spec.sourceHydrator.drySource" if owner.get("spec.sourceHydrator", {}) else ""
+    for source in owner.each("spec.sources") or [owner.part(hydrator_path or "spec.source")]:
         if source.get("path") or source.get("chart") or not source.get("ref"):
             with draft.attempt():
                 draft.add(_render_source(draft, owner, source))
-    last = {each.key: each for each in draft.documents if each.get("metadata.name")}
-    draft.documents = [each for each in draft.documents if last.get(each.key, each) is each]
+    last_by_key = {each.key: each for each in draft.documents if each.get("metadata.name")}
+    draft.documents = [each for each in draft.documents if last_by_key.get(each.key, each) is each]
 
 
 def _source_checkout_dir(draft: ReleaseDraft, source: Document, path: str) -> str:
@@ -73,7 +73,7 @@ def _source_checkout_dir(draft: ReleaseDraft, source: Document, path: str) -> st
 
 
 def _render_source(draft: ReleaseDraft, owner: Document, source: Document) -> list[Document]:
-    space, url, chart = draft.space, source.get("repoURL"), source.get("chart")
+    workspace, url, chart = draft.space, source.get("repoURL"), source.get("chart")
     if url.startswith("oci://") and not chart:
         url, _, chart = url.rpartition("/")
     if chart:
@@ -83,29 +83,29 @@ def _render_source(draft: ReleaseDraft, owner: Document, source: Document) -> li
         root = _source_checkout_dir(draft, source, source.get("path"))
         folder = require_checkout_directory(draft, root, source.get("path"))
     for name in (".argocd-source.yaml", f".argocd-source-{owner.name}.yaml"):
-        if space.tree.is_file(path := f"{folder}/{name}"):
-            merged = merge_values(source.item.plain(), space.settings(path).item.plain())
+        if workspace.tree.is_file(path := f"{folder}/{name}"):
+            merged = merge_values(source.item.plain(), workspace.settings(path).item.plain())
             source = Document.of(merged, source.place)
     if source.item.plain().get("plugin") is not None and not _is_kustomize_plugin(
         draft, source, folder
     ):
-        for path in space.files_below(folder):
+        for path in workspace.files_below(folder):
             draft.take(path)
         draft.require_included(folder)
         raise NotRendered("it needs an Argo CD plugin", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
     # Argo CD drops options that are all empty or false, and then goes by the files.
     tool = next((each for each in _SOURCE_TYPES if any(source.get(each, {}).values())), "")
-    if tool == "kustomize" or (not tool and find_kustomization_file(space, folder)):
-        if not find_kustomization_file(space, folder):
-            raise NotRendered(f"{space.shown(folder)} has no kustomization.yaml")
+    if tool == "kustomize" or (not tool and find_kustomization_file(workspace, folder)):
+        if not find_kustomization_file(workspace, folder):
+            raise NotRendered(f"{workspace.shown(folder)} has no kustomization.yaml")
         edits = _kustomize_edits(
             source.part("kustomize"), partial(_expand_build_env, owner, source)
         )
         if source.get("kustomize.ignoreMissingComponents", False):
-            is_dir = space.tree.is_dir
+            is_dir = workspace.tree.is_dir
             edits["components"] = [c for c in edits["components"] if is_dir(f"{folder}/{c}")]
         return KustomizeBuild(draft, folder, edits).run()
-    if tool == "helm" or (not tool and space.tree.is_file(f"{folder}/Chart.yaml")):
+    if tool == "helm" or (not tool and workspace.tree.is_file(f"{folder}/Chart.yaml")):
         return _render_helm(draft, owner, source, root, folder)
     return list(_read_directory(draft, folder, source.part("directory")))
 
@@ -148,15 +148,15 @@ def _resolve_helm_file_path(
 
 def _is_kustomize_plugin(draft: ReleaseDraft, source: Document, folder: str) -> bool:
     """Return whether the input defines the source's plugin as a mere ``kustomize build``."""
-    space, name = draft.space, source.get("plugin.name")
-    if not (name and find_kustomization_file(space, folder)):
+    workspace, name = draft.space, source.get("plugin.name")
+    if not (name and find_kustomization_file(workspace, folder)):
         return False
     found: list[str] = []
-    for path in space.files:
+    for path in workspace.files:
         with suppress(BadInput):
-            content = space.tree.read(path)
+            content = workspace.tree.read(path)
             if b"generate:" in content and name.encode(errors="replace") in content:
-                found += _plugin_commands(space.text(path), name)
+                found += _plugin_commands(workspace.text(path), name)
     return bool(found) and all(map(_KUSTOMIZE_BUILD.fullmatch, found))
 
 
@@ -179,22 +179,24 @@ def _read_value_files(
     draft: ReleaseDraft, owner: Document, source: Document, root: str, folder: str
 ) -> list[bytes]:
     """Return the content of ``valueFiles``. A pattern leaves out the files that are named too."""
-    space, names = draft.space, map(str, source.get("helm.valueFiles", []))
-    named = list(
+    workspace, names = draft.space, map(str, source.get("helm.valueFiles", []))
+    explicit_paths = list(
         filter(
             None, (_resolve_helm_file_path(draft, owner, source, root, folder, n) for n in names)
         )
     )
     paths: list[str] = []
-    for path in named:
+    for path in explicit_paths:
         start = os.path.dirname(_GLOB.split(path)[0])
         is_pattern = (
-            _GLOB.search(path) and space.tree.is_dir(start) and not space.tree.is_file(path)
+            _GLOB.search(path) and workspace.tree.is_dir(start) and not workspace.tree.is_file(path)
         )
-        found = [p for p in space.files_below(start) if matches_glob(p, path)] if is_pattern else []
-        paths += [each for each in found if each not in named] if found else [path]
+        found = (
+            [p for p in workspace.files_below(start) if matches_glob(p, path)] if is_pattern else []
+        )
+        paths += [each for each in found if each not in explicit_paths] if found else [path]
     if source.get("helm.ignoreMissingValueFiles", False):
-        paths = list(filter(space.tree.is_file, paths))
+        paths = list(filter(workspace.tree.is_file, paths))
     return list(map(draft.take, dict.fromkeys(paths)))
 
 
@@ -260,25 +262,25 @@ def _parse_image_override(override: str) -> dict[str, str]:
 
 
 def _read_directory(draft: ReleaseDraft, folder: str, options: Document) -> Iterator[Document]:
-    space, recurse = draft.space, options.get("recurse", False)
+    workspace, recurse = draft.space, options.get("recurse", False)
 
     def matches(path: str, pattern: str) -> bool:
         return any(fnmatchcase(os.path.relpath(path, folder), p) for p in expand_braces(pattern))
 
     found: list[Document] = []
     has_code = False
-    for path, problem in space.tree.walk(folder, lambda each: recurse or each == folder):
+    for path, problem in workspace.tree.walk(folder, lambda each: recurse or each == folder):
         if problem:
-            raise NotRendered(f"{space.shown(path)}: cannot be read: {problem}")
+            raise NotRendered(f"{workspace.shown(path)}: cannot be read: {problem}")
         has_code |= path.endswith(_PLUGIN_FILE_SUFFIXES) and bool(draft.take(path))
         if not path.endswith((*MANIFEST_SUFFIXES, ".jsonnet")) or matches(
             path, options.get("exclude")
         ):
             continue
-        if not matches(path, options.get("include") or "*") or space.excludes(path):
+        if not matches(path, options.get("include") or "*") or workspace.excludes(path):
             continue
         is_marker = os.path.basename(path) in (*KUSTOMIZATION_FILE_NAMES, "Chart.yaml")
-        if is_marker and not read_file(space, space.shown(path)).documents:
+        if is_marker and not read_file(workspace, workspace.shown(path)).documents:
             continue  # it is not built here, so it stays a release of its own
         if b"+argocd:skip-file-rendering" in draft.take(path):
             continue
@@ -287,7 +289,7 @@ def _read_directory(draft: ReleaseDraft, folder: str, options: Document) -> Iter
                 NotRendered("Jsonnet is not rendered", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
             )
             continue
-        file = read_file(space, space.shown(path))
+        file = read_file(workspace, workspace.shown(path))
         draft.unread += file.unread
         draft.warnings += file.warnings
         found += file.documents

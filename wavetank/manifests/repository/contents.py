@@ -85,11 +85,13 @@ class Release:
 
     def judge(self, invalid: UnreadInput) -> UnreadInput:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
-        place = invalid.place
-        keys = re.findall(r"\$\{\w+}|\$[A-Z]\w+|__\w+__|<[^<>]+>", place.path)
-        if invalid.defect is InputErrorType.UNKNOWN_FIELD and not (self.may_be_partial or keys):
+        location = invalid.place
+        placeholder_keys = re.findall(r"\$\{\w+}|\$[A-Z]\w+|__\w+__|<[^<>]+>", location.path)
+        if invalid.defect is InputErrorType.UNKNOWN_FIELD and not (
+            self.may_be_partial or placeholder_keys
+        ):
             return invalid
-        node, rest = place.tree.find(place.path) if place.tree else (None, "")
+        node, rest = location.tree.find(location.path) if location.tree else (None, "")
         value = "" if rest or node is None or node.value is None else node.value
         if isinstance(value, dict | list):
             parts = value.values() if isinstance(value, dict) else value
@@ -99,7 +101,7 @@ class Release:
             ]
         else:
             values = [str(value)]
-        if any(map(PLACEHOLDER.search, (*values, *keys, invalid.title))):
+        if any(map(PLACEHOLDER.search, (*values, *placeholder_keys, invalid.title))):
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
                 return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
@@ -121,7 +123,7 @@ class Release:
         return evolve(self, may_be_partial=True, unread=tuple(unread))
 
     def keeps_replicas_of(self, document: Document) -> bool:
-        """Return whether Argo CD is configured to ignore a workload's ``spec.replicas``."""
+        """Return whether Argo CD is configured to leave a workload's ``spec.replicas`` as it is."""
         owner = self.owner
         if owner is None or "RespectIgnoreDifferences=true" not in owner.text:
             return False
@@ -170,11 +172,11 @@ class Environment:
             return invalid
         invalid = owner.judge(invalid)
         if invalid.obstacle is UnreadReason.INVALID and (owner.tool or self.is_discovered):
-            for fix in self._doubts(invalid, owner):
+            for fix in self._fixes_if_possibly_valid(invalid, owner):
                 return evolve(invalid, obstacle=UnreadReason.FAILED, fix=fix)
         return invalid
 
-    def _doubts(self, invalid: UnreadInput, owner: Release) -> Iterator[str]:
+    def _fixes_if_possibly_valid(self, invalid: UnreadInput, owner: Release) -> Iterator[str]:
         """Yield a next step for each way in which the document may work after all."""
         document = next(each for each in owner.documents if each.title == invalid.title)
         if invalid.defect is InputErrorType.FEATURE_GATE:
@@ -237,31 +239,37 @@ class Environment:
     def manifests(self) -> Manifests:
         """Decode its objects. Invalid ones are listed in ``unread``."""
         documents = self.documents
-        locked = {
+        encrypted = {
             each: _encrypted_object_record(each)
             for each in documents
             if SOPS_ENCRYPTED_PREFIX in each.title
         }
-        found = read_documents([e for e in documents if e not in locked], keep_going=True)
-        invalid = (*map(self.judge, found.unread), *locked.values())
+        found = read_documents([e for e in documents if e not in encrypted], keep_going=True)
+        invalid = (*map(self.judge, found.unread), *encrypted.values())
         titles = {each.title for each in found.unread}
         rejected = [each for each in documents if each.title in titles]
-        near = [document for each in self.neighbours for document in each.documents]
-        elsewhere = {title: each.place for each in near for title in _supplied_object_keys(each)}
+        nearby_documents = [document for each in self.neighbours for document in each.documents]
+        elsewhere = {
+            title: each.place for each in nearby_documents for title in _supplied_object_keys(each)
+        }
         declared = {(each.kind, each.name) for each in documents}
-        for (kind, name), place in sorted(self.created.items()):
-            if (kind, name) in declared and DOCUMENTATION_FILE.search(place.file):
+        for (kind, name), location in sorted(self.created.items()):
+            if (kind, name) in declared and DOCUMENTATION_FILE.search(location.file):
                 continue  # they describe the manifest, or how it was made
             for namespace in ("*", current_namespace()):
-                elsewhere[f"{kind} {namespace}/{name}"] = place
-        hosts = [each.place for each in near if each.kind in WORKLOAD_KINDS]
-        if hosts and not any(each.kind in WORKLOAD_KINDS for each in documents):
-            elsewhere[""] = hosts[0]  # it only adds to another environment
-        written = dict.fromkeys(warning for each in self.releases for warning in each.warnings)
+                elsewhere[f"{kind} {namespace}/{name}"] = location
+        workload_locations = [
+            each.place for each in nearby_documents if each.kind in WORKLOAD_KINDS
+        ]
+        if workload_locations and not any(each.kind in WORKLOAD_KINDS for each in documents):
+            elsewhere[""] = workload_locations[0]  # it only adds to another environment
+        release_warnings = dict.fromkeys(
+            warning for each in self.releases for warning in each.warnings
+        )
         return evolve(
             found,
             files=len({each.place.file for each in documents}),
-            warnings=(*written, *found.warnings),
+            warnings=(*release_warnings, *found.warnings),
             unread=(*_unread_inputs_of(self.releases), *invalid),
             sized=found.sized
             - {
@@ -274,17 +282,17 @@ class Environment:
             unlisted=self.unlisted,
             unapplied=frozenset(title for title, e in self._owners.items() if e.is_unapplied),
             other_texts=self.other_texts,
-            unseen_pods=tuple(each for each in (*rejected, *near) if each.pod_labels),
+            unseen_pods=tuple(each for each in (*rejected, *nearby_documents) if each.pod_labels),
         )
 
 
 def _encrypted_object_record(document: Document) -> UnreadInput:
     """Return the record of an object of which SOPS has encrypted even the kind or the name."""
-    place, kind = document.place, document.get("kind")
+    location, kind = document.place, document.get("kind")
     return UnreadInput(
-        f"file {place.file}",
+        f"file {location.file}",
         "it is encrypted with SOPS",
-        place,
+        location,
         "decrypt it, or --exclude it",
         digest=digest_of(document.text),
         kinds=("Secret", "ConfigMap") if SOPS_ENCRYPTED_PREFIX in kind else (kind,),
@@ -336,10 +344,12 @@ def _is_unfilled_field(node: LocatedValue, path: str) -> bool:
 
 def _is_partial_manifest(document: Document) -> bool:
     """Return whether it lacks what every whole object of its kind has, as a patch does."""
-    core = '"image"' if document.kind in (*WORKLOAD_KINDS, "Job", "Pod") else '"ports"'
+    required_field = '"image"' if document.kind in (*WORKLOAD_KINDS, "Job", "Pod") else '"ports"'
     is_unlabelled = document.kind in ("Deployment", "StatefulSet") and not document.pod_labels
-    has_core = document.kind in (*WORKLOAD_KINDS, "Job", "Pod", "Service")
-    return is_unlabelled or not document.name or (has_core and core not in document.text)
+    needs_field = document.kind in (*WORKLOAD_KINDS, "Job", "Pod", "Service")
+    return (
+        is_unlabelled or not document.name or (needs_field and required_field not in document.text)
+    )
 
 
 def _supplied_object_keys(document: Document) -> Iterator[str]:

@@ -61,24 +61,26 @@ def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Rel
     clusters: dict[str, KnownObjects] = {}
     releases: list[Release] = []
     used: set[str] = set()
-    seen: set[object] = set()
+    queued: set[object] = set()
     queue: deque[tuple[Document, Release, int]] = deque()
 
     def add(release: Release, depth: int) -> None:
         known = clusters.setdefault(release.cluster, KnownObjects(space))
         known.objects |= {each.title: each for each in release.documents}
         for each in filter(is_deployer, release.documents):
-            if (key := (release.cluster, each.key, each.part("spec").text)) not in seen:
-                seen.add(key)
+            if (key := (release.cluster, each.key, each.part("spec").text)) not in queued:
+                queued.add(key)
                 queue.append((each, release, depth + 1))
         releases.append(_without_deployers_or_excluded(space, release))
 
     add(root, 0)
-    waiting = 0
+    deferrals = 0
     while queue:
         owner, parent, depth = entry = queue.popleft()
         known = clusters[parent.cluster]
-        known.can_wait = waiting <= len(queue)
+        # A release may be deferred until an object that it needs is rendered, unless every queued
+        # release has already been deferred.
+        known.can_wait = deferrals <= len(queue)
         draft = ReleaseDraft(
             space, owner.title, owner.place, cluster=parent.cluster, inputs=[owner.text]
         )
@@ -95,28 +97,30 @@ def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Rel
                 )
         except NotYetKnown:
             queue.append(entry)
-            waiting += 1
+            deferrals += 1
             continue
         if space.excludes_title(owner.title) or space.excludes(owner.place.file):
             draft.unread = [evolve(each, obstacle=UnreadReason.EXCLUDED) for each in draft.unread]
         if any(d.kind in ("ConfigMap", "Secret") or "fluxcd" in d.kind for d in draft.documents):
-            waiting = 0
+            deferrals = 0
         used |= draft.used
         add(evolve(draft.finish(), owner=owner), depth)
     return releases, used
 
 
-def _without_deployers_or_excluded(space: Workspace, release: Release) -> Release:
+def _without_deployers_or_excluded(workspace: Workspace, release: Release) -> Release:
     """Remove the objects that stand for releases, and those that the user has excluded."""
     kept = []
     unread = [
-        evolve(each, obstacle=UnreadReason.EXCLUDED) if space.excludes_title(each.title) else each
+        evolve(each, obstacle=UnreadReason.EXCLUDED)
+        if workspace.excludes_title(each.title)
+        else each
         for each in release.unread
     ]
     for each in release.documents:
         if is_deployer(each):
             continue
-        if why := _exclusion_reason(space, release, each):
+        if why := _exclusion_reason(workspace, release, each):
             found = UnreadInput(each.title, why, each.place, "", each.namespace, True)
             unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
         else:
@@ -124,8 +128,8 @@ def _without_deployers_or_excluded(space: Workspace, release: Release) -> Releas
     return evolve(release, documents=tuple(kept), unread=tuple(unread))
 
 
-def _exclusion_reason(space: Workspace, release: Release, document: Document) -> str:
-    if space.excludes_title(document.title) or space.excludes(document.place.file):
+def _exclusion_reason(workspace: Workspace, release: Release, document: Document) -> str:
+    if workspace.excludes_title(document.title) or workspace.excludes(document.place.file):
         return "it is excluded"
     if release.owner and document.kind == "Node" and not document.get("status", {}):
         return "it only labels or taints a node of unknown size"

@@ -96,46 +96,48 @@ def read_repository(
     With ``only_given``, a chart or kustomization stands for itself alone, as it does for its tool.
     """
     given = tuple(p if p == "-" else str(resolve_bundled(Path(p))) for p in paths)
-    space = Workspace(given, tree or FileTree(), renderer or Renderer())
-    survey = _FilesByRole(space)
+    workspace = Workspace(given, tree or FileTree(), renderer or Renderer())
+    files = _FilesByRole(workspace)
     for name, path in zip(paths, given, strict=True):
         if only_given and path != "-":
             markers = (
                 os.path.join(path, each) for each in (*KUSTOMIZATION_FILE_NAMES, "Chart.yaml")
             )
-            path = next(filter(space.tree.is_file, markers), path)
-        if path != "-" and space.tree.is_dir(path):
-            survey.add_directory(path)
-        elif space.tree.is_file(path) and survey.add_marker(path):
-            survey.tops.append(os.path.dirname(path) or ".")
+            path = next(filter(workspace.tree.is_file, markers), path)
+        if path != "-" and workspace.tree.is_dir(path):
+            files.add_directory(path)
+        elif workspace.tree.is_file(path) and files.add_marker(path):
+            files.input_dirs.append(os.path.dirname(path) or ".")
         elif tree is None:
-            survey.texts += read_manifest_texts(name)
+            files.texts += read_manifest_texts(name)
         elif tree.is_file(path):
-            survey.texts.append((name, space.text(path)))
-    created, texts = survey.created_outside(), survey.other_texts()
-    roots = survey.roots()
+            files.texts.append((name, workspace.text(path)))
+    created, texts = files.created_outside(), files.other_texts()
+    roots = files.roots()
     found = group_roots(roots)
     is_one_release = len(roots) == 1 and not roots[0].releases[0].name.startswith("directory ")
-    is_discovered = len(found) > 1 or (survey.is_project and not is_one_release)
+    is_discovered = len(found) > 1 or (files.is_project and not is_one_release)
     environments = tuple(
         evolve(
             e,
             created=created,
             is_discovered=is_discovered,
-            unlisted=tuple(survey.unlisted),
+            unlisted=tuple(files.unlisted),
             other_texts=texts,
-            is_nested=survey.is_nested(roots[0]),
+            is_nested=files.is_nested(roots[0]),
         )
         for e in found
     )
-    return Repository(environments, tuple(dict.fromkeys(space.passed_over)))
+    return Repository(environments, tuple(dict.fromkeys(workspace.passed_over)))
 
 
 @frozen
 class _RootCandidate:
-    """A possible root, which is none if another root deploys all its ``markers``.
+    """A chart, kustomization or directory that is a root unless another root deploys it.
 
-    ``render`` gets the markers that are left.
+    - ``markers``: the files that identify it. It is no root if others deploy all of them.
+    - ``render``: renders it, given the markers that no other root deploys.
+    - ``may_deploy``: it may contain Flux or Argo CD objects.
     """
 
     path: str
@@ -149,16 +151,16 @@ class _FilesByRole:
 
     def __init__(self, space: Workspace) -> None:
         self.space, self.real = space, space.tree.resolve
-        self.tops: list[str] = []
+        self.input_dirs: list[str] = []
         self.texts: list[tuple[str, str]] = []
         self.charts: list[str] = []
         self.kustomizations: list[str] = []
-        self.foreign: list[str] = []
+        self.other_tool_files: list[str] = []
         self.setup_files: list[str] = []
         self.unread: list[UnreadInput] = []
         self.unlisted: list[Document] = []
-        self.in_builds: set[str] = set()
-        self.seen: set[str] = set()
+        self.used_by_builds: set[str] = set()
+        self.visited: set[str] = set()
         self.dependencies: set[str] = set()
         self.templates: set[str] = set()
 
@@ -176,8 +178,9 @@ class _FilesByRole:
 
     def add_directory(self, top: str) -> None:
         """Add the files below a directory."""
-        self.tops.append(top)
+        self.input_dirs.append(top)
         found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self._includes)]
+        # The charts' directories: each path without "Chart.yaml".
         charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
         self.setup_files += sorted(path for path, _ in found if SETUP_FILE.search(path))
         for path, problem in sorted(found):
@@ -193,9 +196,9 @@ class _FilesByRole:
             )
             if not is_input and path.lower().endswith(MANIFEST_SUFFIXES):
                 self._leave_out(path, "kubectl reads only lower-case file extensions")
-            if not is_input or os.path.abspath(path) in self.seen or not self._includes(path):
+            if not is_input or os.path.abspath(path) in self.visited or not self._includes(path):
                 continue
-            self.seen.add(os.path.abspath(path))
+            self.visited.add(os.path.abspath(path))
             if problem:
                 error = BadInput(f"{path}: cannot be read: {problem}")
                 unread = UnreadInput.of_error(path, error)
@@ -206,7 +209,7 @@ class _FilesByRole:
                     unread = evolve(unread, obstacle=UnreadReason.FAILED, fix=fix)
                 self.unread.append(unread)
             elif not self.add_marker(path):
-                (self.foreign if is_foreign else self.space.files).append(path)
+                (self.other_tool_files if is_foreign else self.space.files).append(path)
         for path in filter(self._includes, empty_submodules(self.space, top)):
             fix = "run `git submodule update --init`, or --exclude it"
             place = SourceLocation(path, 1, 1)
@@ -241,13 +244,13 @@ class _FilesByRole:
         """Return the scripts, the unrendered templates and the main README."""
         return {
             path: self._content(path).decode(errors="replace")
-            for path in (*self.setup_files, *self.foreign)
+            for path in (*self.setup_files, *self.other_tool_files)
             if not DOCUMENTATION_FILE.search(path)
-            or ("readme" in path.lower() and self._is_top(os.path.dirname(path) or "."))
+            or ("readme" in path.lower() and self._is_input_dir(os.path.dirname(path) or "."))
         }
 
     def _includes(self, path: str) -> bool:
-        is_vendor = os.path.basename(path) == "vendor" and not self._is_top(path)
+        is_vendor = os.path.basename(path) == "vendor" and not self._is_input_dir(path)
         if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
             self._leave_out(os.path.normpath(path), "it holds vendored libraries", "path")
             return False
@@ -262,29 +265,29 @@ class _FilesByRole:
     @property
     def is_project(self) -> bool:
         """Whether the user gave the root of a repository."""
-        return any(os.path.exists(f"{top}/.git") for top in self.tops)
+        return any(os.path.exists(f"{top}/.git") for top in self.input_dirs)
 
     def is_nested(self, root: RootRelease) -> bool:
         """Return whether it was found inside a repository, and not named by the user."""
         is_values = self.space.tree.is_file(root.path)
         folder = (os.path.dirname(root.path) or ".") if is_values else root.path
-        return self.is_project and not self._is_top(folder)
+        return self.is_project and not self._is_input_dir(folder)
 
-    def _is_top(self, folder: str) -> bool:
-        return self.real(folder) in map(self.real, self.tops)
+    def _is_input_dir(self, folder: str) -> bool:
+        return self.real(folder) in map(self.real, self.input_dirs)
 
-    def _is_aside(self, folder: str) -> bool:
+    def _is_example_or_test(self, folder: str) -> bool:
         """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
         if not (self.is_project or self.charts or self.kustomizations):
             return False
         return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self._is_test_data(folder)
 
     def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
-        return all(pattern.search(os.path.relpath(folder, top)) for top in self.tops)
+        return all(pattern.search(os.path.relpath(folder, top)) for top in self.input_dirs)
 
     def _is_test_data(self, folder: str) -> bool:
         """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
-        has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.tops)
+        has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
         return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
 
@@ -306,31 +309,40 @@ class _FilesByRole:
     def roots(self) -> list[RootRelease]:
         """Render all roots. Those that may deploy others come first, to save rendering those."""
         candidates = [*self._kustomizations(), *self._charts(), *self._directories()]
-        candidates.sort(key=lambda c: (not c.may_deploy, not self._is_entry(c), c.path.count("/")))
+        candidates.sort(
+            key=lambda c: (not c.may_deploy, not self._looks_like_entry_point(c), c.path.count("/"))
+        )
         candidates.sort(
             key=lambda c: _is_below_marker_dir(self.real(c.path), list(self.dependencies))
         )
+        # For each candidate: its unused markers, its roots, and the files that it deploys.
         done: dict[_RootCandidate, tuple[list[str], list[RootRelease], set[str]]] = {}
 
         def render(each: _RootCandidate) -> None:
             others = [used for other, (_, _, used) in done.items() if other is not each]
-            left = [m for m in each.markers if not any(self.real(m) in used for used in others)]
-            if each.markers and not left:
+            unused_markers = [
+                m for m in each.markers if not any(self.real(m) in used for used in others)
+            ]
+            if each.markers and not unused_markers:
                 done.pop(each, None)
-            elif each not in done or left != done[each][0]:
+            elif each not in done or unused_markers != done[each][0]:
                 self.space.renderer.on_progress(f"rendering {each.path}")
                 followed = [
                     (r, *collect_deployed_releases(self.space, r.releases[0]))
-                    for r in each.render(left)
+                    for r in each.render(unused_markers)
                 ]
                 roots = [evolve(root, releases=tuple(releases)) for root, releases, _ in followed]
-                done[each] = left, roots, {path for _, _, used in followed for path in used}
+                done[each] = (
+                    unused_markers,
+                    roots,
+                    {path for _, _, used in followed for path in used},
+                )
 
         for each in (*candidates, *candidates, *candidates):  # a later root may deploy an earlier
             render(each)
         found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
         found = self._without_copies(found)
-        used = self.in_builds.union(*(used for _, _, used in done.values()))
+        used = self.used_by_builds.union(*(used for _, _, used in done.values()))
         rest = merge_into_release("other files", list(self._foreign_files(used)))
         unused = (e for e in self.unread if e.message or self.real(e.place.file) not in used)
         # Nothing says where these would be installed, so they excuse no missing object.
@@ -343,8 +355,8 @@ class _FilesByRole:
     def _without_copies(self, roots: list[RootRelease]) -> list[RootRelease]:
         """Read a directory once if its chart and its kustomization render the same objects."""
         both = {*map(os.path.dirname, self.charts)} & {*map(os.path.dirname, self.kustomizations)}
-        twins = [each for each in roots if each.path in {folder or "." for folder in both}]
-        for root in reversed(twins):  # of two equals, the kustomization has the exact locations
+        in_both = [each for each in roots if each.path in {folder or "." for folder in both}]
+        for root in reversed(in_both):  # of two equals, the kustomization has the exact locations
             own, *deployed = root.releases
             texts = {each.text for each in own.documents}
             others = (release for each in roots if each is not root for release in each.releases)
@@ -353,11 +365,11 @@ class _FilesByRole:
                 roots = [each for each in roots if each is not root]
         return roots
 
-    def _is_entry(self, candidate: _RootCandidate) -> bool:
+    def _looks_like_entry_point(self, candidate: _RootCandidate) -> bool:
         return bool(re.search(r"flux|cluster|bootstrap|root", candidate.path))
 
     def _foreign_files(self, used: set[str]) -> Iterator[Release]:
-        for path in (each for each in self.foreign if self.real(each) not in used):
+        for path in (each for each in self.other_tool_files if self.real(each) not in used):
             content = self._content(path)
             if _OTHER_TOOL_FILE_PATH.search(f"/{path}"):
                 inputs = content, *map(self._content, self._inputs_of(path, content))
@@ -373,7 +385,7 @@ class _FilesByRole:
         """Yield the files that another tool may read with this one, such as its values."""
         folder = os.path.dirname(path).removesuffix("helmfile.d")
         named = set(map(os.fsdecode, re.findall(rb"[\w.-]+", content)))
-        for each in (*self.space.files, *self.foreign):
+        for each in (*self.space.files, *self.other_tool_files):
             is_near = each.startswith(folder) and _SETTINGS_FILE_PATH.search(each[len(folder) :])
             if is_near or os.path.basename(each) in named:
                 yield each
@@ -388,18 +400,18 @@ class _FilesByRole:
             folder = os.path.dirname(marker) or "."
             with draft.attempt():
                 KustomizeBuild(draft, folder)
-            self.in_builds |= draft.used - {self.real(marker)}
+            self.used_by_builds |= draft.used - {self.real(marker)}
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
-            real, is_aside = self.real(marker), self._is_aside(folder)
+            real, is_example = self.real(marker), self._is_example_or_test(folder)
             is_base = any(
-                is_aside or not self._is_aside(os.path.dirname(other) or ".")
+                is_example or not self._is_example_or_test(os.path.dirname(other) or ".")
                 for other, user in drafts.items()
                 if real in user.used and self.real(other) not in draft.used  # a cycle has no root
             )
             if not draft.unread and self.space.settings(marker).get("kind") == "Component":
                 self._leave_out(marker, "no kustomization uses this component")
-            elif not is_base or self._is_top(folder):
+            elif not is_base or self._is_input_dir(folder):
                 deploys = any(
                     DEPLOYER_API_PATTERN.search(e) for e in draft.inputs if isinstance(e, bytes)
                 )
@@ -410,44 +422,48 @@ class _FilesByRole:
         with draft.attempt():
             draft.namespace = self.space.settings(markers[0]).get("namespace")
             draft.add(KustomizeBuild(draft, folder).run())
-        is_placed = any(each.get("metadata.namespace") for each in draft.documents)
-        is_separate = self._is_aside(folder) or not (is_placed or self._is_top(folder))
+        has_namespace = any(each.get("metadata.namespace") for each in draft.documents)
+        is_separate = self._is_example_or_test(folder) or not (
+            has_namespace or self._is_input_dir(folder)
+        )
         return [
-            RootRelease(folder, self._finish(draft, folder), is_separate, not self._is_top(folder))
+            RootRelease(
+                folder, self._finish(draft, folder), is_separate, not self._is_input_dir(folder)
+            )
         ]
 
     def _charts(self) -> Iterator[_RootCandidate]:
-        space, parts = self.space, self.dependencies
+        workspace, parts = self.space, self.dependencies
         for marker in self.charts:
             with suppress(BadInput, NotRendered):  # it is reported when the chart is rendered
-                local = local_dependencies(space, os.path.dirname(marker) or ".")
+                local = local_dependencies(workspace, os.path.dirname(marker) or ".")
                 parts |= {self.real(f"{each}/Chart.yaml") for each in local.values()}
-                if space.settings(marker).get("type") == "library":
-                    space.passed_over.append(f"{marker}: a library chart has no objects")
-                    self.in_builds.add(self.real(marker))
+                if workspace.settings(marker).get("type") == "library":
+                    workspace.passed_over.append(f"{marker}: a library chart has no objects")
+                    self.used_by_builds.add(self.real(marker))
         for marker in self.charts:
             folder, real = os.path.dirname(marker) or ".", self.real(marker)
-            if real in self.in_builds:
+            if real in self.used_by_builds:
                 continue
-            files = [path for path, _ in space.tree.walk(folder)]
+            files = [path for path, _ in workspace.tree.walk(folder)]
             templates = b"".join(self._content(p) for p in files if "/templates/" in p)
             deploys = bool(DEPLOYER_API_PATTERN.search(templates))
-            options = space.renderer.options.values
+            options = workspace.renderer.options.values
             given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
             variants = [
                 os.path.normpath(path)
                 for path in files
-                if not given and os.path.abspath(marker) in self.seen
+                if not given and os.path.abspath(marker) in self.visited
                 if _VALUES_FILE_PATH.fullmatch(path[len(folder) + 1 :])
                 if not re.search("schema|secret|sops", os.path.basename(path))
                 if os.fsencode(f'{os.path.basename(path)}"') not in templates  # as in Files.Get
                 if self._includes(path)
             ]
-            variants = [each for each in variants if not is_manifest_file(space, each)]
+            variants = [each for each in variants if not is_manifest_file(workspace, each)]
             for each in variants:
                 yield _RootCandidate(each, (each,), partial(self._install, marker, [each]), deploys)
             # With values for production, the defaults are only a base.
-            own = (each for each in variants if self.real(each) not in self.in_builds)
+            own = (each for each in variants if self.real(each) not in self.used_by_builds)
             if not any(re.search("prod|prd", os.path.basename(each)) for each in own):
                 yield _RootCandidate(
                     folder, (marker,), partial(self._install, marker, given), deploys
@@ -455,8 +471,10 @@ class _FilesByRole:
 
     def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[RootRelease]:
         folder = path = os.path.dirname(marker) or "."
-        own = self.real(folder) + "/templates/"
-        if not self._is_top(folder) and any(each.startswith(own) for each in self.templates):
+        templates_dir = self.real(folder) + "/templates/"
+        if not self._is_input_dir(folder) and any(
+            each.startswith(templates_dir) for each in self.templates
+        ):
             return []  # it was checked as a dependency
         draft = self._draft("chart", marker)
         if markers[0] != marker:
@@ -465,23 +483,24 @@ class _FilesByRole:
         draft.tool, draft.may_lack_values = "helm", True
         with draft.attempt():
             name = re.sub(r"[^a-z0-9]+", "-", self.space.settings(marker).get("name").lower())
+            # Helm limits a release name to 53 characters.
             name = name[:53].strip("-") or "release"
             found = render_chart(draft, folder, name, list(map(draft.take, values)))
             draft.add(with_complete_image_refs(draft, each) for each in found)
             files = (self.real(each.place.file) for each in found)
-            self.templates.update(each for each in files if not each.startswith(own))
+            self.templates.update(each for each in files if not each.startswith(templates_dir))
             if not (draft.documents or draft.unread):
                 raise NotRendered(
                     "it renders no objects", VALUES_FIX_HINT, UnreadReason.UNAVAILABLE
                 )
-        return [RootRelease(path, self._finish(draft, path), not self._is_top(folder))]
+        return [RootRelease(path, self._finish(draft, path), not self._is_input_dir(folder))]
 
     def _directories(self) -> Iterator[_RootCandidate]:
         folders: dict[str, list[str]] = {}
         built = {self.real(os.path.dirname(each) or ".") for each in self.kustomizations}
         for path in self.space.files:
             folder = os.path.dirname(path) or "."
-            if self.real(path) in self.in_builds:
+            if self.real(path) in self.used_by_builds:
                 continue
             is_patch = _PATCH_FILE_PATH.search(path) and _is_below_marker_dir(
                 folder, self.kustomizations
@@ -494,14 +513,14 @@ class _FilesByRole:
                     self._leave_out(path, "no kustomization lists it")
                     self.unlisted += found.documents
             else:
-                folders.setdefault("" if self._is_top(folder) else folder, []).append(path)
+                folders.setdefault("" if self._is_input_dir(folder) else folder, []).append(path)
         named = folders.pop("", [])
         if self.texts:  # what the user names is always read
             yield _RootCandidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
-        elif len(self.tops) == 1 and self._has_bundles(named):
-            folders[self.tops[0]] = named
+        elif len(self.input_dirs) == 1 and self._has_bundles(named):
+            folders[self.input_dirs[0]] = named
         elif named:
-            yield _RootCandidate(self.tops[0], tuple(named), self._read_named, True)
+            yield _RootCandidate(self.input_dirs[0], tuple(named), self._read_named, True)
         for folder, files in folders.items():
             deploys = any(DEPLOYER_API_PATTERN.search(self._content(path)) for path in files)
             yield _RootCandidate(
@@ -510,15 +529,15 @@ class _FilesByRole:
 
     def _has_bundles(self, files: Sequence[str]) -> bool:
         """Return whether files repeat workloads several times, as other ways to install do."""
-        seen: set[object] = set()
+        earlier: set[object] = set()
         repeats = 0
         for path in files:
             documents = read_file(self.space, path).documents
-            own = {each.key for each in documents if each.kind in (*WORKLOAD_KINDS, "Pod")}
-            repeats = len(own & seen) + repeats * self.is_project
+            workloads = {each.key for each in documents if each.kind in (*WORKLOAD_KINDS, "Pod")}
+            repeats = len(workloads & earlier) + repeats * self.is_project
             if repeats > 1:
                 return True
-            seen |= own
+            earlier |= workloads
         return False
 
     def _read_named(self, files: Sequence[str]) -> list[RootRelease]:
@@ -538,7 +557,7 @@ class _FilesByRole:
         parts = [RootRelease(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
         groups = group_without_conflicts([each for each in parts if each not in common])
-        is_aside = self._is_aside(folder) or _is_below_marker_dir(folder, self.charts)
+        is_example = self._is_example_or_test(folder) or _is_below_marker_dir(folder, self.charts)
         is_patch = _is_below_marker_dir(folder, self.kustomizations) or any(
             map(_PATCH_FILE_PATH.search, files)
         )
@@ -550,21 +569,29 @@ class _FilesByRole:
                 f"directory {path}", [r.releases[0] for r in (*group, *common)]
             )
             last = {each.key: each.place.file for each in release.documents}
-            once = (
+            deduplicated = (
                 d
                 for d in release.documents
                 if last[d.key] == d.place.file or not d.get("metadata.name")
             )
-            release = evolve(release, documents=tuple(once))  # files may repeat what they share
-            release = release.as_partial() if is_aside else evolve(release, may_be_partial=is_patch)
+            release = evolve(
+                release, documents=tuple(deduplicated)
+            )  # files may repeat what they share
+            release = (
+                release.as_partial() if is_example else evolve(release, may_be_partial=is_patch)
+            )
             release = evolve(release, is_unapplied=self._is_unapplied(folder))
-            roots.append(RootRelease(path, (release,), is_aside, project=self._project_of(folder)))
+            roots.append(
+                RootRelease(path, (release,), is_example, project=self._project_of(folder))
+            )
         return roots
 
     def _project_of(self, folder: str) -> str:
         readmes = (p for p in self.setup_files if os.path.basename(p).lower().startswith("readme"))
         above = (os.path.dirname(each) for each in readmes if _is_below_marker_dir(folder, (each,)))
-        return max((each for each in above if not self._is_top(each or ".")), key=len, default="")
+        return max(
+            (each for each in above if not self._is_input_dir(each or ".")), key=len, default=""
+        )
 
 
 def _is_below_marker_dir(folder: str, markers: Sequence[str]) -> bool:

@@ -66,19 +66,19 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
 
 def _scan_manifest_paths(draft: ReleaseDraft, top: str) -> Iterator[str]:
     """Yield the resources of the kustomization that Flux generates for a directory without one."""
-    space, nested = draft.space, []
+    workspace, nested = draft.space, []
 
     def enter(folder: str) -> bool:
-        if find_kustomization_file(space, folder):
+        if find_kustomization_file(workspace, folder):
             nested.append(folder)
-        return folder not in nested and not space.tree.is_file(f"{folder}/Chart.yaml")
+        return folder not in nested and not workspace.tree.is_file(f"{folder}/Chart.yaml")
 
-    for path, problem in space.tree.walk(top, enter):
+    for path, problem in workspace.tree.walk(top, enter):
         if problem:
-            raise NotRendered(f"{space.shown(path)}: cannot be read: {problem}")
-        if path.endswith((".yaml", ".yml")) and not space.excludes(path):
+            raise NotRendered(f"{workspace.shown(path)}: cannot be read: {problem}")
+        if path.endswith((".yaml", ".yml")) and not workspace.excludes(path):
             draft.take(path)
-            found = read_file(space, space.shown(path))
+            found = read_file(workspace, workspace.shown(path))
             draft.unread += found.unread
             if found.documents and not found.unread:
                 yield path
@@ -97,21 +97,21 @@ def _post_build_substitution(
 ) -> Callable[[str], str] | None:
     """Return the ``postBuild`` step. An unknown value becomes a host name, and is reported."""
     values: dict[str, str | None] = {}
-    is_complete = True
+    has_all_sources = True
     for each in owner.each("spec.postBuild.substituteFrom"):
         found = known.find(draft, each.get("kind"), owner.namespace, each.get("name"))
         values |= config_or_secret_data(found) if found else {}
-        is_complete &= found is not None
+        has_all_sources &= found is not None
     values |= {k: str(v) for k, v in owner.get("spec.postBuild.substitute", {}).items()}
-    is_certain = values or owner.get("spec.postBuild.substituteStrategy") == "Always"
-    if is_complete and not is_certain:
+    surely_substitutes = values or owner.get("spec.postBuild.substituteStrategy") == "Always"
+    if has_all_sources and not surely_substitutes:
         return None
 
     def lookup(name: str, has_default: bool) -> str:
         value = values.get(name)
         if value is None:
             value = draft.space.renderer.options.variables.get(name)
-        if value is not None or (name not in values and (is_complete or has_default)):
+        if value is not None or (name not in values and (has_all_sources or has_default)):
             return (value or "").replace("\n", "")
         reason = "its value is encrypted or not in the repository, so a placeholder was used"
         fix = "pass --variable NAME=VALUE with any realistic value"
@@ -122,7 +122,7 @@ def _post_build_substitution(
     def rewrite(text: str) -> str:
         if _SUBSTITUTE_DISABLED_MARKER.search(text):
             return text
-        if is_certain and (start := find_malformed_variable(text)):
+        if surely_substitutes and (start := find_malformed_variable(text)):
             fix = "write $${ for a literal ${, or disable substitution for that object"
             draft.skip(NotRendered(f"Flux cannot substitute {start}...}}", fix))
         return substitute_variables(text, lookup)
@@ -143,9 +143,9 @@ def _resolve_source_ref(
     kind, name = ref.get("kind"), ref.get("name")
     if kind == "ExternalArtifact":
         for source, original in _artifact_origins(name, path, known):
-            with_source = _resolve_source_ref(draft, source, namespace, original, known)
-            if draft.space.tree.is_dir(os.path.join(*with_source)):
-                return with_source
+            resolved = _resolve_source_ref(draft, source, namespace, original, known)
+            if draft.space.tree.is_dir(os.path.join(*resolved)):
+                return resolved
     root = defining_repository_root(draft, path)
     exists = draft.space.tree.is_dir(f"{root}/{path}")
     if name == "flux-system" and (exists or kind == "GitRepository"):  # made by the bootstrap
@@ -172,8 +172,10 @@ def _missing_source_error(draft: ReleaseDraft, ref: Document) -> NotRendered:
 
 def _artifact_origins(name: str, path: str, known: KnownObjects) -> Iterator[tuple[Document, str]]:
     """Yield the sources and paths from which an ArtifactGenerator copies a whole directory."""
-    own = [each for each in known.objects.values() if each.get("kind") == "ArtifactGenerator"]
-    for generator in own or known.written("ArtifactGenerator"):
+    generators = [
+        each for each in known.objects.values() if each.get("kind") == "ArtifactGenerator"
+    ]
+    for generator in generators or known.written("ArtifactGenerator"):
         sources = {f"@{each.get('alias')}": each for each in generator.each("spec.sources")}
         artifacts = (a for a in generator.each("spec.artifacts") if a.get("name") == name)
         for copy in (each for artifact in artifacts for each in artifact.each("copy")):
@@ -209,7 +211,7 @@ def _resolve_release_chart(
     draft: ReleaseDraft, owner: Document, known: KnownObjects
 ) -> tuple[str, bytes]:
     """Return the directory of a HelmRelease's chart, and its merged ``valuesFiles``."""
-    space, namespace = draft.space, owner.namespace
+    workspace, namespace = draft.space, owner.namespace
     spec, ref = owner.part("spec.chart.spec"), owner.part("spec.chartRef")
     if ref.get("kind") == "ExternalArtifact":
         return require_checkout_directory(
@@ -225,20 +227,20 @@ def _resolve_release_chart(
     ref, name = spec.part("sourceRef"), spec.get("chart")
     if ref.get("kind") == "HelmRepository":
         source = _find_source_object(draft, ref, namespace, known)
-        if source is None and space.renderer.options.download:
+        if source is None and workspace.renderer.options.download:
             raise _missing_source_error(draft, ref)
         url = source.get("spec.url") if source else ""
         root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
         root, path = _resolve_source_ref(draft, ref, namespace, name, known)
         folder = require_checkout_directory(draft, root, path)
-    paths = [space.within(root, str(each)) for each in spec.get("valuesFiles", [])]
+    paths = [workspace.within(root, str(each)) for each in spec.get("valuesFiles", [])]
     if spec.get("ignoreMissingValuesFiles", False):
-        paths = list(filter(space.tree.is_file, paths))
+        paths = list(filter(workspace.tree.is_file, paths))
     defaults: dict[str, Any] = {}
     for path in paths:
         draft.take(path)
-        defaults = merge_values(defaults, space.settings(path).item.plain())
+        defaults = merge_values(defaults, workspace.settings(path).item.plain())
     return folder, to_yaml_bytes(defaults) if paths else b""
 
 

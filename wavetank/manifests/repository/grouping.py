@@ -56,6 +56,7 @@ class RootRelease:
     def is_replaced_by(self, other: RootRelease) -> bool:
         """Return whether a conflicting root is an alternative to it, and not just an add-on."""
         shared = len(self.objects.keys() & other.objects.keys())
+        # Redefining a third of the objects or more counts as an alternative.
         return bool(self.origins & other.origins) or 3 * shared >= len(self.objects)
 
     def conflicts_with(self, other: RootRelease) -> bool:
@@ -71,10 +72,10 @@ def group_without_conflicts(roots: Sequence[RootRelease]) -> list[list[RootRelea
     groups: list[list[RootRelease]] = []
     for root in roots:
         names = set(root.path.split("/"))
-        open_to = [group for group in groups if not any(map(root.conflicts_with, group))]
-        if open_to:
-            scores = [max(len(names & set(r.path.split("/"))) for r in each) for each in open_to]
-            open_to[scores.index(max(scores))].append(root)
+        compatible = [group for group in groups if not any(map(root.conflicts_with, group))]
+        if compatible:
+            scores = [max(len(names & set(r.path.split("/"))) for r in each) for each in compatible]
+            compatible[scores.index(max(scores))].append(root)
         else:
             groups.append([root])
     return groups
@@ -85,13 +86,15 @@ def _split_root_by_cluster(root: RootRelease) -> Iterator[RootRelease]:
     for cluster in dict.fromkeys(each.cluster for each in root.releases):
         groups: list[tuple[dict[object, str], list[Release]]] = []
         for release in (each for each in root.releases if each.cluster == cluster):
-            own = {d.key: d.text for d in release.documents if d.kind in WORKLOAD_KINDS}
+            workloads = {d.key: d.text for d in release.documents if d.kind in WORKLOAD_KINDS}
             if release is root.releases[0]:  # a bootstrap is replaced by what it deploys
-                own = {}
-            fits = (g for g in groups if all(g[0].get(k, text) == text for k, text in own.items()))
+                workloads = {}
+            fits = (
+                g for g in groups if all(g[0].get(k, text) == text for k, text in workloads.items())
+            )
             if (group := next(fits, None)) is None:
                 groups.append(group := ({}, []))
-            group[0].update(own.items())
+            group[0].update(workloads.items())
             group[1].append(release)
         for number, (_, releases) in enumerate(groups):
             label = releases[0].name if number else cluster
@@ -101,62 +104,80 @@ def _split_root_by_cluster(root: RootRelease) -> Iterator[RootRelease]:
 
 def _partition_roots(
     roots: Sequence[RootRelease],
-    rivals: Mapping[RootRelease, set[RootRelease]],
-    nodes: Sequence[RootRelease],
+    conflicts: Mapping[RootRelease, set[RootRelease]],
+    node_roots: Sequence[RootRelease],
 ) -> Iterator[list[RootRelease]]:
     """Split roots by cluster. If projects conflict, as samples do, each stands alone."""
     is_collection = any(
         a.project and b.project not in ("", a.project)
         for a in roots
-        for b in rivals[a]
+        for b in conflicts[a]
         if b in roots
     )
     pools: dict[tuple[str, str], list[RootRelease]] = {}
     for each in roots:
         pools.setdefault((each.releases[0].cluster, each.project * is_collection), []).append(each)
     for (cluster, _), pool in pools.items():
-        yield pool + [r for r in nodes if r not in pool and r.releases[0].cluster == cluster]
+        yield pool + [r for r in node_roots if r not in pool and r.releases[0].cluster == cluster]
 
 
 def _nearest_groups(root: RootRelease, groups: list[list[RootRelease]]) -> list[list[RootRelease]]:
-    """Return the alternatives that a root without rivals joins: the nearest in the file tree."""
+    """Return the groups that a root without conflicts joins: the nearest in the file tree."""
 
     def depth(other: RootRelease) -> int:
         pairs = zip(root.path.split("/"), other.path.split("/"), strict=False)
         return len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
 
     depths = [max(map(depth, group), default=0) for group in groups]
-    first, *others = (g for g, own in zip(groups, depths, strict=True) if own == max(depths))
-    spaces = root.namespaces
-    return [first, *(g for g in others if not spaces or any(spaces & r.namespaces for r in g))]
+    first, *others = (
+        g for g, group_depth in zip(groups, depths, strict=True) if group_depth == max(depths)
+    )
+    namespaces = root.namespaces
+    return [
+        first,
+        *(g for g in others if not namespaces or any(namespaces & r.namespaces for r in g)),
+    ]
 
 
 def group_roots(found: Sequence[RootRelease]) -> tuple[Environment, ...]:
     """Return the environments. Each root is in at least one."""
     roots = [each for root in found for each in _split_root_by_cluster(root)]
-    rivals = {a: {b for b in roots if a is not b and a.conflicts_with(b)} for a in roots}
+    conflicts = {a: {b for b in roots if a is not b and a.conflicts_with(b)} for a in roots}
     overlays = {
         each for each in roots if each.is_overlay and not any(r.tool for r in each.releases)
     }
     separate = {each for each in roots if each.is_separate}
-    if any(rivals[each] & overlays for each in overlays):  # which of them go together is unknown
+    if any(conflicts[each] & overlays for each in overlays):  # which of them go together is unknown
         separate |= overlays
     groups = []
-    nodes = [r for r in roots if r not in separate and {key[0] for key in r.objects} == {"Node"}]
-    for pool in _partition_roots([each for each in roots if each not in separate], rivals, nodes):
-        common = [each for each in pool if rivals[each].isdisjoint(pool)]
+    node_roots = [
+        r for r in roots if r not in separate and {key[0] for key in r.objects} == {"Node"}
+    ]
+    for pool in _partition_roots(
+        [each for each in roots if each not in separate], conflicts, node_roots
+    ):
+        common = [each for each in pool if conflicts[each].isdisjoint(pool)]
         alternatives = group_without_conflicts([r for r in pool if r not in common]) or [[]]
-        homes = {each: _nearest_groups(each, alternatives) for each in common}
-        groups += [group + [r for r in common if group in homes[r]] for group in alternatives]
-    groups += [[each, *nodes] for each in roots if each in separate]
+        groups_by_root = {each: _nearest_groups(each, alternatives) for each in common}
+        groups += [
+            group + [r for r in common if group in groups_by_root[r]] for group in alternatives
+        ]
+    groups += [[each, *node_roots] for each in roots if each in separate]
     environments = []
     for group in filter(None, groups):
-        excluded = {*group, *(r for each in group for r in rivals[each] if r.is_replaced_by(each))}
-        named = max([r for r in group if rivals[r]] or group, key=lambda each: len(each.objects))
-        own = tuple(release for each in group for release in each.releases)
-        near = tuple(release for each in roots if each not in excluded for release in each.releases)
-        if any(each.documents or each.unread for each in own):
-            environments.append(Environment(os.path.normpath(named.path), own, near))
+        excluded = {
+            *group,
+            *(r for each in group for r in conflicts[each] if r.is_replaced_by(each)),
+        }
+        main_root = max(
+            [r for r in group if conflicts[r]] or group, key=lambda each: len(each.objects)
+        )
+        releases = tuple(release for each in group for release in each.releases)
+        neighbours = tuple(
+            release for each in roots if each not in excluded for release in each.releases
+        )
+        if any(each.documents or each.unread for each in releases):
+            environments.append(Environment(os.path.normpath(main_root.path), releases, neighbours))
     return tuple(environments)
 
 

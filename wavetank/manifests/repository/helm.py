@@ -46,7 +46,7 @@ def to_yaml_bytes(data: Any) -> bytes:
 
 def pull_chart(draft: ReleaseDraft, url: str, name: str, version: str) -> str:
     """Download a chart, if that is allowed, and return its directory."""
-    space = draft.space
+    workspace = draft.space
     draft.require_included(draft.place.file)
     if url.startswith(("@", "alias:")):
         source = ["--", f"{url.removeprefix('@').removeprefix('alias:')}/{name}"]
@@ -55,12 +55,12 @@ def pull_chart(draft: ReleaseDraft, url: str, name: str, version: str) -> str:
     else:
         source = ["--", f"oci://{url.removeprefix('oci://').rstrip('/')}/{name}"]
     command = ("helm", "pull", "--untar", "--untardir=chart", f"--version={version}", *source)
-    folder = os.path.join(space.renderer.download(f"chart {name}", command), "chart")
-    return os.path.dirname(min(_chart_yaml_paths(space, folder), key=len, default=f"{folder}/"))
+    folder = os.path.join(workspace.renderer.download(f"chart {name}", command), "chart")
+    return os.path.dirname(min(_chart_yaml_paths(workspace, folder), key=len, default=f"{folder}/"))
 
 
-def _chart_yaml_paths(space: Workspace, folder: str) -> Iterator[str]:
-    return (each for each in space.files_below(folder) if each.endswith("/Chart.yaml"))
+def _chart_yaml_paths(workspace: Workspace, folder: str) -> Iterator[str]:
+    return (each for each in workspace.files_below(folder) if each.endswith("/Chart.yaml"))
 
 
 def local_dependencies(space: Workspace, folder: str) -> dict[str, str]:
@@ -73,16 +73,16 @@ def local_dependencies(space: Workspace, folder: str) -> dict[str, str]:
     }
 
 
-def _dependency_file(space: Workspace, folder: str) -> str:
+def _dependency_file(workspace: Workspace, folder: str) -> str:
     old = f"{folder}/requirements.yaml"
-    return old if space.tree.is_file(old) else f"{folder}/Chart.yaml"
+    return old if workspace.tree.is_file(old) else f"{folder}/Chart.yaml"
 
 
 def is_part_of_chart(space: Workspace, prefix: str, path: str) -> bool:
     """Return whether a file below a chart's directory is the chart's own, and not a manifest."""
     relative = path.removeprefix(prefix)
-    own = ("templates", "charts", "crds", "ci", "files", "tests", "unittests")
-    if relative.partition("/")[0] in own:
+    chart_dirs = ("templates", "charts", "crds", "ci", "files", "tests", "unittests")
+    if relative.partition("/")[0] in chart_dirs:
         return True
     return "values" in relative and not is_manifest_file(space, path)
 
@@ -99,36 +99,41 @@ def chart_files(
     draft: ReleaseDraft, folder: str, stubs: list[str] | None, depth: int = 0
 ) -> dict[str, bytes]:
     """Return a chart's files with its dependencies. ``stubs`` collects the remote ones."""
-    space = draft.space
+    workspace = draft.space
     if depth > MAX_SUBCHART_DEPTH:
-        raise NotRendered(f"the dependencies of {space.shown(folder)} form a cycle")
-    if not space.tree.is_file(f"{folder}/Chart.yaml"):
-        raise NotRendered(f"{space.shown(folder)} has no Chart.yaml")
-    files = {p[len(folder) + 1 :]: space.tree.read(p) for p in space.files_below(folder)}
-    draft.used.add(space.tree.resolve(f"{folder}/Chart.yaml"))
+        raise NotRendered(f"the dependencies of {workspace.shown(folder)} form a cycle")
+    if not workspace.tree.is_file(f"{folder}/Chart.yaml"):
+        raise NotRendered(f"{workspace.shown(folder)} has no Chart.yaml")
+    files = {p[len(folder) + 1 :]: workspace.tree.read(p) for p in workspace.files_below(folder)}
+    draft.used.add(workspace.tree.resolve(f"{folder}/Chart.yaml"))
     draft.inputs += [content for name, content in files.items() if not name.endswith(".md")]
-    inner = {
-        space.settings(f"{folder}/{name}").get("name"): os.path.dirname(name)
+    vendored = {
+        workspace.settings(f"{folder}/{name}").get("name"): os.path.dirname(name)
         for name in files
         if re.fullmatch(r"charts/[^/]+/Chart\.yaml", name)
     }
-    subcharts = {target: f"{folder}/{target}" for target in inner.values()}
-    listed, local = _dependency_file(space, folder), local_dependencies(space, folder)
-    settings = space.settings(listed)
+    subcharts = {target: f"{folder}/{target}" for target in vendored.values()}
+    dependency_file, local = (
+        _dependency_file(workspace, folder),
+        local_dependencies(workspace, folder),
+    )
+    settings = workspace.settings(dependency_file)
     entries = []
     for each in settings.each("dependencies"):
         name = each.get("name")
         entries.append(each.item.plain())
         packed = [n for n in files if re.fullmatch(rf"charts/{re.escape(name)}(-v?\d.*)?\.tgz", n)]
-        if name in inner or (packed and not space.tree.is_dir(local.get(name, listed))):
+        if name in vendored or (
+            packed and not workspace.tree.is_dir(local.get(name, dependency_file))
+        ):
             continue
         for stale in packed:
             del files[stale]
         if name in local:
             subcharts[f"charts/{name}"] = local[name]
         elif not each.get("repository"):
-            raise NotRendered(f"its dependency {name} is not in {space.shown(folder)}/charts")
-        elif stubs is None or space.renderer.options.download:
+            raise NotRendered(f"its dependency {name} is not in {workspace.shown(folder)}/charts")
+        elif stubs is None or workspace.renderer.options.download:
             version = _locked_version(files, name) or str(entries[-1].get("version", ""))
             subcharts[f"charts/{name}"] = pull_chart(draft, each.get("repository"), name, version)
         else:
@@ -139,7 +144,7 @@ def chart_files(
             files[f"charts/{name}/Chart.yaml"] = to_yaml_bytes(chart)
             files[f"charts/{name}/templates/stub.yaml"] = stub.encode()
     if entries != settings.get("dependencies", []):
-        files[os.path.basename(listed)] = to_yaml_bytes(
+        files[os.path.basename(dependency_file)] = to_yaml_bytes(
             settings.item.plain() | {"dependencies": entries}
         )
     for target, source in subcharts.items():
@@ -177,7 +182,7 @@ def render_chart(
 
     ``defaults`` replaces the chart's own values.yaml.
     """
-    space, renderer = draft.space, draft.space.renderer
+    workspace, renderer = draft.space, draft.space.renderer
     stubs: list[str] = []
     files = {
         f"chart/{n}": without_removed_apis(n, content)
@@ -209,7 +214,7 @@ def render_chart(
             draft.skip(renderer.remote(f"its dependency {each.name}"))
             draft.may_lack_values = True
             continue
-        found.append(_with_template_location(space, folder, each))
+        found.append(_with_template_location(workspace, folder, each))
         for warning in (w for w in parsed.warnings if w.place.document == each.place.document):
             # The user never sees the rendered lines, and a helper repeats its fault in each object.
             message = warning.without_lines or warning.message
@@ -246,22 +251,22 @@ def with_complete_image_refs(draft: ReleaseDraft, document: Document) -> Documen
     return Document.of(data, document.place).moved_to(document.place, document.item)
 
 
-def _with_template_location(space: Workspace, folder: str, document: Document) -> Document:
+def _with_template_location(workspace: Workspace, folder: str, document: Document) -> Document:
     """Move an object to its template, or to Chart.yaml if the template is in an archive."""
-    inside = document.place.template.partition("/")[2]
-    if found := re.fullmatch(r"charts/([^/]+)/(.*)", inside):
-        local = local_dependencies(space, folder).get(found[1])
-        folder, inside = (local, found[2]) if local else (folder, inside)
-    path = os.path.join(folder, inside)
-    if not space.tree.is_file(path):
-        chart = space.shown(f"{folder}/Chart.yaml")
+    relative = document.place.template.partition("/")[2]
+    if found := re.fullmatch(r"charts/([^/]+)/(.*)", relative):
+        local = local_dependencies(workspace, folder).get(found[1])
+        folder, relative = (local, found[2]) if local else (folder, relative)
+    path = os.path.join(folder, relative)
+    if not workspace.tree.is_file(path):
+        chart = workspace.shown(f"{folder}/Chart.yaml")
         return document.moved_to(SourceLocation(chart, 1, 1, template=document.place.template))
-    text = space.text(path)
-    outlines = space.renderer.once(("outline", text), lambda: _template_key_outline(text))
-    alike = [each for each in outlines if each.get("kind") == document.get("kind")] or outlines
-    like = next((each for each in alike if each.name == document.name), alike[0]).item
-    place = SourceLocation(space.shown(path), 1, like.line, template=document.place.template)
-    return document.moved_to(place, like)
+    text = workspace.text(path)
+    outlines = workspace.renderer.once(("outline", text), lambda: _template_key_outline(text))
+    same_kind = [each for each in outlines if each.get("kind") == document.get("kind")] or outlines
+    outline = next((each for each in same_kind if each.name == document.name), same_kind[0]).item
+    place = SourceLocation(workspace.shown(path), 1, outline.line, template=document.place.template)
+    return document.moved_to(place, outline)
 
 
 def _template_key_outline(template: str) -> list[Document]:

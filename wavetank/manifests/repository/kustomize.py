@@ -79,14 +79,18 @@ class KustomizeBuild:
         if self.options.plugins:
             self._flags |= {"--enable-alpha-plugins", "--enable-exec"}
         self._sources: dict[str, tuple[Document, ...]] = {}
-        self._seen: dict[tuple[str, bool], list[NotRendered]] = {}
-        self._copy(self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]})
+        self._left_out_by_folder: dict[tuple[str, bool], list[NotRendered]] = {}
+        self._copy_kustomization(
+            self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]}
+        )
 
-    def _copy(self, folder: str, edits: Mapping[str, Any], is_plugin: bool = False) -> None:
-        if (folder, is_plugin) in self._seen:
-            self.left_out += self._seen[folder, is_plugin][:1]
+    def _copy_kustomization(
+        self, folder: str, edits: Mapping[str, Any], is_plugin: bool = False
+    ) -> None:
+        if (folder, is_plugin) in self._left_out_by_folder:
+            self.left_out += self._left_out_by_folder[folder, is_plugin][:1]
             return
-        self._seen[folder, is_plugin], before = [], len(self.left_out)
+        self._left_out_by_folder[folder, is_plugin], before = [], len(self.left_out)
         data: dict[str, Any] = {}
         if file := find_kustomization_file(self.space, folder):
             self.draft.take(self.space.within(folder, os.path.basename(file)))
@@ -102,7 +106,11 @@ class KustomizeBuild:
             name = key.casefold()  # kustomize ignores the case of field names
             if isinstance(entries, list) and name in (*_RESOURCE_FIELDS, *_PLUGIN_FIELDS):
                 as_plugin = is_plugin or name in _PLUGIN_FIELDS
-                kept = (self._try(self._resource, folder, str(e), as_plugin) for e in entries if e)
+                kept = (
+                    self._call_recording_errors(self._copy_resource, folder, str(e), as_plugin)
+                    for e in entries
+                    if e
+                )
                 data[key] = list(filter(None, kept))
             elif isinstance(entries, list) and name == "secretgenerator":
                 data[key] = [each for each in entries if self._has_secret_files(folder, each)]
@@ -119,11 +127,17 @@ class KustomizeBuild:
                 _require_distinct_keys(data)
                 charts = settings.each(key)
                 data[key] = list(
-                    filter(None, (self._try(self._chart, folder, home, c) for c in charts))
+                    filter(
+                        None,
+                        (
+                            self._call_recording_errors(self._copy_chart, folder, home, c)
+                            for c in charts
+                        ),
+                    )
                 )
         self._copy_files(folder, data)
         if left_out := self.left_out[before:]:
-            self._seen[folder, is_plugin] = left_out
+            self._left_out_by_folder[folder, is_plugin] = left_out
             data["patches"] = list(self._targeted_patches(folder, data))
             data.pop("patchesStrategicMerge", None)
         if not any(data[key] for key in data.keys() - {"apiVersion", "kind"}):
@@ -145,7 +159,7 @@ class KustomizeBuild:
                 target = {"kind": patch.get("kind"), "name": patch.name}
                 yield {"patch": yaml.safe_dump(json.loads(patch.text)), "target": target}
 
-    def _try(self, step: Callable[..., Any], *arguments: Any) -> Any:
+    def _call_recording_errors(self, step: Callable[..., Any], *arguments: Any) -> Any:
         """Go on after an error, so that the other files are known to belong to this build."""
         try:
             return step(*arguments)
@@ -153,7 +167,7 @@ class KustomizeBuild:
             self._errors.append(error)
             return None
 
-    def _resource(self, folder: str, entry: str, is_plugin: bool) -> str:
+    def _copy_resource(self, folder: str, entry: str, is_plugin: bool) -> str:
         """Copy an entry of a list such as ``resources``. Return its replacement, or ""."""
         if _REMOTE_RESOURCE_URL.match(entry):
             if self.options.download:
@@ -165,10 +179,10 @@ class KustomizeBuild:
             path = self.space.within(folder, entry)
             if self.space.tree.is_dir(path):
                 real = self.space.tree.resolve(path)
-                self._copy(real, {}, is_plugin)
+                self._copy_kustomization(real, {}, is_plugin)
                 return "./" + os.path.relpath(real, folder)
-            self._file(folder, entry)
-            if self._is_locked(path):
+            self._copy_file(folder, entry)
+            if self._skip_if_encrypted(path):
                 return ""
             text = self.files[path].decode(errors="replace") if is_plugin else ""
         for plugin in split_documents(entry, text):
@@ -187,7 +201,7 @@ class KustomizeBuild:
                     self.files[path] = self.space.tree.read(path)
         return entry
 
-    def _is_locked(self, path: str) -> bool:
+    def _skip_if_encrypted(self, path: str) -> bool:
         """Leave out a file that is encrypted, so that the rest can still be built."""
         name = self.space.shown(path)
         if locked := detect_encrypted_or_lfs(name, self.files[path]):
@@ -212,9 +226,9 @@ class KustomizeBuild:
 
     def _copy_files(self, folder: str, data: Any) -> None:
         for reference in _file_references(data):
-            self._try(self._file, folder, reference)
+            self._call_recording_errors(self._copy_file, folder, reference)
 
-    def _file(self, folder: str, reference: str) -> None:
+    def _copy_file(self, folder: str, reference: str) -> None:
         if not _REMOTE_RESOURCE_URL.match(reference):
             path = self.space.within(folder, reference)
             if not self.space.tree.is_file(path):
@@ -223,7 +237,9 @@ class KustomizeBuild:
         elif not self.options.download:
             raise self.space.renderer.remote(reference)
 
-    def _chart(self, beside: str, home: str, chart: Document) -> dict[str, Any] | None:
+    def _copy_chart(
+        self, kustomization_dir: str, chart_home: str, chart: Document
+    ) -> dict[str, Any] | None:
         name = chart.get("name")
         data: dict[str, Any] = chart.item.plain()
         _require_distinct_keys(data | {"name": name})
@@ -231,11 +247,11 @@ class KustomizeBuild:
             if isinstance(value, str) and value.startswith("-"):
                 raise NotRendered(f"helmCharts: {key} must not start with a hyphen")
         for path in (f"{name}-{chart.get('version')}/{name}", name):
-            folder = self.space.within(home, path)
+            folder = self.space.within(chart_home, path)
             if self.space.tree.is_file(f"{folder}/Chart.yaml"):
                 for inner, content in chart_files(self.draft, folder, stubs=None).items():
                     if self.options.download or not has_remote_schema(inner, content):
-                        self.files[os.path.normpath(f"{home}/{name}/{inner}")] = content
+                        self.files[os.path.normpath(f"{chart_home}/{name}/{inner}")] = content
                 data = {key: value for key, value in data.items() if "repo" not in key.lower()}
                 break
         else:
@@ -243,7 +259,7 @@ class KustomizeBuild:
                 self.left_out.append(self.space.renderer.remote(f"chart {name}"))
                 with suppress(BadInput):  # a change of its values changes what is skipped
                     for each in _file_references(data):
-                        self.draft.take(self.space.within(beside, each))
+                        self.draft.take(self.space.within(kustomization_dir, each))
                 return None
         self._flags.add("--enable-helm")
         return data
@@ -267,10 +283,10 @@ class KustomizeBuild:
         found = []
         for text in split_yaml_documents(output):
             with self.draft.attempt():
-                found += self._objects(rewrite(str(text)))
+                found += self._parse_cached(rewrite(str(text)))
         return found
 
-    def _objects(self, text: str) -> list[Document]:
+    def _parse_cached(self, text: str) -> list[Document]:
         """Parse an object once, however many overlays leave it unchanged."""
         origin = _ORIGIN_PATH.search(text)
         path = os.path.normpath(os.path.join(self.folder, origin[1])) if origin else ""
@@ -284,9 +300,11 @@ class KustomizeBuild:
         for error in parsed.unread:
             raise NotRendered(f"an object does not parse once built: {error.reason}")
         for document in parsed.documents:
-            notes = document.get("metadata.annotations", {})
-            origin = parse_mapping(str(notes.pop(_ORIGIN_ANNOTATION, "")), self.draft.place.file)
-            yield self._locate(document.with_metadata("annotations", notes), origin)
+            annotations = document.get("metadata.annotations", {})
+            origin = parse_mapping(
+                str(annotations.pop(_ORIGIN_ANNOTATION, "")), self.draft.place.file
+            )
+            yield self._locate(document.with_metadata("annotations", annotations), origin)
 
     def _locate(self, document: Document, origin: Document) -> Document:
         reference = origin.get("path") or origin.get("configuredIn")
@@ -296,9 +314,9 @@ class KustomizeBuild:
         name = self.space.shown(self.space.tree.resolve(path))
         if origin.get("path") and name not in self._sources:
             self._sources[name] = read_file(self.space, name).documents
-        alike = (each for each in self._sources.get(name, ()) if each.kind == document.kind)
+        same_kind = (each for each in self._sources.get(name, ()) if each.kind == document.kind)
         source = max(
-            alike,
+            same_kind,
             key=lambda d: (d.name in document.name, len(d.name), d.namespace == document.namespace),
             default=None,
         )
@@ -385,7 +403,7 @@ def _is_inline_yaml(text: str) -> bool:
 
 def _require_distinct_keys(data: Mapping[str, Any]) -> None:
     """kustomize ignores case, so it might read another field than the one that was vetted."""
-    seen: dict[str, str] = {}
+    by_folded_key: dict[str, str] = {}
     for key in data:
-        if (first := seen.setdefault(key.casefold(), key)) != key:
+        if (first := by_folded_key.setdefault(key.casefold(), key)) != key:
             raise NotRendered(f"the fields {first} and {key} differ only in case")

@@ -70,16 +70,16 @@ def parse_text(name: str, text: str) -> Release:
     errors: list[UnreadInput] = []
     try:
         documents = list(split_documents(name, text, warnings.append))
-    except BadInput as first:
+    except BadInput as first_error:
         warnings.clear()
-        for part in split_yaml_documents(text) if isinstance(first, LocatedError) else ():
+        for part in split_yaml_documents(text) if isinstance(first_error, LocatedError) else ():
             try:
                 documents += split_documents(name, part, warnings.append)
             except BadInput as error:
                 errors.append(UnreadInput.of_error(name, error, str(part)))
             if len(errors) == MAX_SYNTAX_ERRORS:
                 break
-        errors = errors or [UnreadInput.of_error(name, first, text)]
+        errors = errors or [UnreadInput.of_error(name, first_error, text)]
     return Release(name, tuple(documents), tuple(errors), tuple(warnings))
 
 
@@ -88,16 +88,18 @@ def read_file(space: Workspace, name: str) -> Release:
     content = b""
     try:
         content = space.tree.read(name)
-        if locked := detect_encrypted_or_lfs(name, content):
-            return Release(name, unread=(locked,))
+        if unreadable := detect_encrypted_or_lfs(name, content):
+            return Release(name, unread=(unreadable,))
         text = substitute_known_variables(space.text(name), space.renderer.options.variables)
     except BadInput as error:
         if content and b"kind" not in content.replace(b"\0", b""):
             return unrendered_file_release(name, "it is not text", content)
         return Release(name, unread=(UnreadInput.of_error(name, error),))
     found = space.renderer.once(("file", name, text), lambda: _read_manifests(name, text))
-    is_own = name.endswith(".wavetank.yaml")
-    if not (found.documents or found.unread or is_own) and any(split_yaml_documents(text)):
+    is_wavetank_file = name.endswith(".wavetank.yaml")
+    if not (found.documents or found.unread or is_wavetank_file) and any(
+        split_yaml_documents(text)
+    ):
         space.passed_over.append(attach_facts(f"{name}: not a manifest", names=[name]))
     return found
 
@@ -154,8 +156,8 @@ def _read_manifests(name: str, text: str) -> Release:
 
 def _is_template_syntax_error(text: str, line: int) -> bool:
     """Return whether a template's syntax explains an error at this line."""
-    near = text.split("\n")[max(line - 3, 0) : line + 1]
-    return bool(_TEMPLATE_SYNTAX.search(text)) or any(map(_PLACEHOLDER_LINE.search, near))
+    nearby_lines = text.split("\n")[max(line - 3, 0) : line + 1]
+    return bool(_TEMPLATE_SYNTAX.search(text)) or any(map(_PLACEHOLDER_LINE.search, nearby_lines))
 
 
 def _starts_as_manifest(text: str) -> bool:

@@ -63,7 +63,7 @@ class NotRendered(Exception):
 
 
 class Renderer:
-    """The options and the cache of one command. Share it between the revisions of a repository.
+    """The options and the cache of one command, shared between revisions of a repository.
 
     ``on_environment`` is called when the check of one environment among several begins.
     """
@@ -101,22 +101,23 @@ class Renderer:
         """Run a command in a temporary directory that holds ``files``, and return its output."""
 
         def run() -> str:
-            with tempfile.TemporaryDirectory(prefix="wavetank-") as stage:
+            with tempfile.TemporaryDirectory(prefix="wavetank-") as temp_dir:
                 for name, content in files.items():
-                    path = Path(stage + os.path.normpath("/" + name.lstrip("/")))
+                    path = Path(temp_dir + os.path.normpath("/" + name.lstrip("/")))
                     path.parent.mkdir(parents=True, exist_ok=True)
                     path.write_bytes(content)
                     if self.options.plugins:
                         path.chmod(0o700)
-                return self.run(command, os.path.realpath(stage))
+                return self.run(command, os.path.realpath(temp_dir))
 
         return self.once((*command, *(p for each in sorted(files.items()) for p in each)), run)
 
     @cached_property
     def downloads(self) -> str:
         """A temporary directory that lasts as long as the renderer."""
-        folder, owner = os.path.realpath(tempfile.mkdtemp(prefix="wavetank-")), os.getpid()
-        weakref.finalize(self, lambda: shutil.rmtree(folder) if os.getpid() == owner else None)
+        folder, owner_pid = os.path.realpath(tempfile.mkdtemp(prefix="wavetank-")), os.getpid()
+        # A forked worker must not delete its parent's directory.
+        weakref.finalize(self, lambda: shutil.rmtree(folder) if os.getpid() == owner_pid else None)
         return folder
 
     def download(self, what: str, *commands: Sequence[str]) -> str:
@@ -153,7 +154,7 @@ class Renderer:
         if not self.options.plugins:
             env["HELM_PLUGINS"] = os.path.join(folder, "no-plugins")
         try:
-            done = subprocess.run(
+            process = subprocess.run(
                 [os.path.abspath(program), *command[1:]],
                 cwd=folder,
                 env=env,
@@ -168,14 +169,14 @@ class Renderer:
             ) from None
         except (OSError, ValueError) as error:
             raise NotRendered(f"{tool} cannot be run: {error}") from None
-        if done.returncode:
-            raise NotRendered(f"{tool} failed: {_summarize_stderr(done.stderr, folder)}")
-        return done.stdout.decode(errors="replace")
+        if process.returncode:
+            raise NotRendered(f"{tool} failed: {_summarize_stderr(process.stderr, folder)}")
+        return process.stdout.decode(errors="replace")
 
 
-def _summarize_stderr(stderr: bytes, stage: str) -> str:
+def _summarize_stderr(stderr: bytes, temp_dir: str) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
-    text = stderr.decode(errors="replace").replace(stage, "").replace(os.getcwd() + "/", "")
+    text = stderr.decode(errors="replace").replace(temp_dir, "").replace(os.getcwd() + "/", "")
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))
     return (

@@ -43,7 +43,10 @@ _TERRAFORM_RESOURCE = re.compile(
 
 
 def objects_created_by_script(text: str, own_charts: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield the kind and name of each. An install of one of ``own_charts`` adds nothing unknown."""
+    """Yield the kind and name of each object that a script or its instructions create.
+
+    An install of one of ``own_charts`` adds nothing unknown, and is left out.
+    """
     for kind, name in _TERRAFORM_RESOURCE.findall(text):
         yield _KIND_BY_KUBECTL_NAME[kind.replace("_", "")], name
     yield from (("ServiceAccount", name) for name in _EKSCTL_SERVICE_ACCOUNT.findall(text))

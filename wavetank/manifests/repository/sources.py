@@ -41,8 +41,10 @@ class KnownObjects:
             raise NotYetKnown
         if found is None:
             written = self.written(kind, name)
-            alike = {d.text: d for d in written if d.get("metadata.namespace") in ("", namespace)}
-            found = alike.popitem()[1] if len(alike) == 1 else None
+            distinct = {
+                d.text: d for d in written if d.get("metadata.namespace") in ("", namespace)
+            }
+            found = distinct.popitem()[1] if len(distinct) == 1 else None
         draft.inputs.append(found and found.text)
         return found
 
@@ -50,10 +52,10 @@ class KnownObjects:
         """Return the objects of a kind, with this name if one is given, in the unrendered files."""
         if kind not in self._written:
             found = self._written[kind] = []
-            mark = re.compile(rf"(?m)^kind: *{re.escape(kind)}\b".encode())
+            kind_line = re.compile(rf"(?m)^kind: *{re.escape(kind)}\b".encode())
             for file in self.space.files:
                 with suppress(BadInput):  # it is reported when its own release is read
-                    if mark.search(self.space.tree.read(file)):
+                    if kind_line.search(self.space.tree.read(file)):
                         found += read_file(self.space, file).documents
         return [d for d in self._written[kind] if d.get("kind") == kind and name in ("", d.name)]
 
@@ -82,9 +84,9 @@ def defining_repository_root(draft: ReleaseDraft, path: str) -> str:
     tree = draft.space.tree
     file = Path(tree.resolve(draft.place.file))
     root = git_root(str(file.parent))
-    above = [str(each) for each in file.parents[:-1] if each.is_relative_to(root or "/")]
-    given = [each for each in map(tree.resolve, draft.space.paths) if each in above]
-    candidates = [root, *given] if root else [*given, *above, os.getcwd()]
+    ancestors = [str(each) for each in file.parents[:-1] if each.is_relative_to(root or "/")]
+    given = [each for each in map(tree.resolve, draft.space.paths) if each in ancestors]
+    candidates = [root, *given] if root else [*given, *ancestors, os.getcwd()]
     return next((each for each in candidates if tree.is_dir(f"{each}/{path}")), candidates[0])
 
 
@@ -93,19 +95,19 @@ def resolve_git_checkout(draft: ReleaseDraft, url: str, revision: str, path: str
 
     The user's own repository is recognised by its remotes. A fork has the same name and the path.
     """
-    space, address = draft.space, _normalize_git_url(url)
-    for known, folder in space.renderer.options.sources.items():
+    workspace, address = draft.space, _normalize_git_url(url)
+    for known, folder in workspace.renderer.options.sources.items():
         if _normalize_git_url(known) == address:
-            return space.tree.resolve(folder)
+            return workspace.tree.resolve(folder)
     root = defining_repository_root(draft, path)
-    remotes = space.renderer.once(("remotes", root), lambda: _git_remotes(space, root))
-    is_namesake = os.path.basename(address) in map(os.path.basename, (*remotes, root.lower()))
-    is_likely = is_namesake or (not remotes and path.strip("./"))
-    if address in remotes or (is_likely and space.tree.is_dir(f"{root}/{path}")):
+    remotes = workspace.renderer.once(("remotes", root), lambda: _git_remotes(workspace, root))
+    has_same_name = os.path.basename(address) in map(os.path.basename, (*remotes, root.lower()))
+    is_likely_own = has_same_name or (not remotes and path.strip("./"))
+    if address in remotes or (is_likely_own and workspace.tree.is_dir(f"{root}/{path}")):
         if revision.removeprefix("refs/heads/") not in ("", "HEAD", "main", "master"):
             reason = f"it now deploys the revision {revision}, but only the work tree was read"
             fix = "check that revision separately, and pass --skip-remote"
-            obstacle = space.renderer.remote(url).obstacle
+            obstacle = workspace.renderer.remote(url).obstacle
             pin = UnreadInput(
                 draft.name, reason, draft.place, fix, digest=revision, obstacle=obstacle
             )
@@ -115,7 +117,9 @@ def resolve_git_checkout(draft: ReleaseDraft, url: str, revision: str, path: str
     fetch = ("git", "fetch", "--quiet", "--depth=1", "--", url, revision or "HEAD")
     checkout = ("git", "checkout", "--quiet", "FETCH_HEAD")
     try:
-        return space.renderer.download(f"repository {address}", ("git", "init"), fetch, checkout)
+        return workspace.renderer.download(
+            f"repository {address}", ("git", "init"), fetch, checkout
+        )
     except NotRendered as why:
         fix = f"{why.fix}; if you have a checkout, pass --source URL=DIRECTORY"
         raise NotRendered(why.reason, fix, why.obstacle) from None
@@ -136,10 +140,12 @@ def _normalize_git_url(url: str) -> str:
     return re.sub(r":(\d+/)?", "/", bare).rstrip("/").removesuffix(".git")
 
 
-def _git_remotes(space: Workspace, root: str) -> list[str]:
+def _git_remotes(workspace: Workspace, root: str) -> list[str]:
     command = ("git", "config", "--local", "--get-regexp", r"^remote\..*\.url$")
     try:
-        urls = [line.partition(" ")[2] for line in space.renderer.run(command, root).splitlines()]
+        urls = [
+            line.partition(" ")[2] for line in workspace.renderer.run(command, root).splitlines()
+        ]
     except NotRendered:
         return []
     return [_normalize_git_url(url) for url in urls if ":" in url and not url.startswith("file:")]

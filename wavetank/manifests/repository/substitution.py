@@ -49,6 +49,7 @@ def substitute_known_variables(text: str, variables: Mapping[str, str]) -> str:
 
 
 def _apply_string_function(value: str, function: str) -> str | None:
+    """Apply a shell parameter expansion such as ``^^`` or ``:0:3``, or return None."""
     if function in _CASE_CONVERSIONS:
         return _CASE_CONVERSIONS[function](value)
     if found := re.fullmatch(r":(\d{1,9})(?::(\d{1,9}))?", function):
@@ -58,6 +59,7 @@ def _apply_string_function(value: str, function: str) -> str | None:
         pattern = {"#": "^{}", "%": "{}$"}.get(mode, "{}").format(re.escape(old))
         return re.sub(pattern, lambda _: new, value, count=0 if mode == "/" else 1)
     if found := re.fullmatch(r"(##?|%%?)(.*)", function):
+        # Prefix (#) or suffix (%) removal. A doubled sign removes the longest match.
         cuts = [(value[:n], value[n:]) for n in range(len(value) + 1)]
         if found[1][0] == "%":
             cuts = [(end, start) for start, end in reversed(cuts)]

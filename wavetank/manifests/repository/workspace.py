@@ -79,13 +79,15 @@ class Workspace:
 
         A pattern with a slash starts at the working directory, or at a path of the input.
         """
-        patterns, whole = self.renderer.options.exclude, Path(os.path.abspath(path))
+        patterns, absolute = self.renderer.options.exclude, Path(os.path.abspath(path))
         for start in map(os.path.abspath, (".", *self.paths)) if patterns else ():
-            names = whole.relative_to(start).parts if whole.is_relative_to(start) else ()
+            names = absolute.relative_to(start).parts if absolute.is_relative_to(start) else ()
             for pattern in map(os.path.normpath, patterns):
                 if any(fnmatchcase(name, pattern) for name in names):
                     return True
-                if matches_glob(str(whole), os.path.normpath(os.path.join(start, pattern, "**"))):
+                if matches_glob(
+                    str(absolute), os.path.normpath(os.path.join(start, pattern, "**"))
+                ):
                     return True
         return False
 
@@ -207,6 +209,7 @@ def merge_values(base: Any, other: Any) -> Any:
 def git_root(path: str) -> str:
     """Return the root of the Git work tree around an absolute path, or ""."""
     while not os.path.exists(os.path.join(path, ".git")):
+        # The root of the file system is its own parent.
         if path == (path := os.path.dirname(path)):
             return ""
     return path

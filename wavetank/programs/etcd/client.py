@@ -53,19 +53,19 @@ class WatchStreamClient:
     """A watch stream, read by a background thread."""
 
     def __init__(self, watch: Callable[..., Any]) -> None:
-        self._said: SimpleQueue[Any] = SimpleQueue()
+        self._requests: SimpleQueue[Any] = SimpleQueue()
         self._heard: SimpleQueue[WatchResponse] = SimpleQueue()
-        self._stream = watch(iter(self._said.get, None))
-        Thread(target=self._listen, daemon=True).start()
+        self._stream = watch(iter(self._requests.get, None))
+        Thread(target=self._read_responses, daemon=True).start()
 
-    def _listen(self) -> None:
+    def _read_responses(self) -> None:
         with suppress(grpc.RpcError):  # raised when the stream is closed
             for message in self._stream:
                 self._heard.put(decode_watch_response(message))
 
     def say(self, request: WatchRequest) -> None:
         """Send a request. Its responses are returned by :meth:`hear`."""
-        self._said.put(encode_watch_request(request))
+        self._requests.put(encode_watch_request(request))
 
     def hear(self, timeout: float) -> WatchResponse | None:
         """Return the next response, or None if none arrives within ``timeout`` seconds."""
@@ -76,7 +76,7 @@ class WatchStreamClient:
 
     def close(self) -> None:
         """Close the stream and all its watches."""
-        self._said.put(None)
+        self._requests.put(None)
         self._stream.cancel()
 
 

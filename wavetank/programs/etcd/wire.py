@@ -150,12 +150,12 @@ def decode_reply(message: Any) -> Reply:
         case pb.PutResponse():
             return PutReply(revision, _decode_prev_kv(message))
         case pb.DeleteRangeResponse():
-            gone = tuple([decode_key_value(kv) for kv in message.prev_kvs])
-            return DeleteRangeReply(revision, message.deleted, gone)
+            deleted = tuple([decode_key_value(kv) for kv in message.prev_kvs])
+            return DeleteRangeReply(revision, message.deleted, deleted)
         case pb.TxnResponse():
-            inside = (getattr(each, each.WhichOneof("response")) for each in message.responses)
+            responses = (getattr(each, each.WhichOneof("response")) for each in message.responses)
             return TxnReply(
-                revision, message.succeeded, tuple([decode_reply(each) for each in inside])
+                revision, message.succeeded, tuple([decode_reply(each) for each in responses])
             )
         case pb.CompactionResponse():
             return CompactReply(revision)

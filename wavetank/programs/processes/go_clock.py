@@ -119,7 +119,7 @@ class ControlledClock(RealTimeClock):
         super().__init__(program)
         self._pid, self._counters, self._now = pid, counters, now
         self._files: dict[str, int] = {}
-        self._watched = ""  # the thread that was last seen working, or else the one in epoll
+        self._watched_thread = ""  # the thread that was last seen working, or else the one in epoll
         self._last_idle: tuple[int, float] | None = None  # the CPU time, and the timer
         self._cpu_time_at_signal: int | None = None
         self._working_since = 0  # in CPU time
@@ -165,7 +165,7 @@ class ControlledClock(RealTimeClock):
             self._must_wake = False
             if timer < inf:
                 self._cpu_time_at_signal = cpu_time
-                _libc().syscall(_TGKILL, self._pid, int(self._watched), signal.SIGURG)
+                _libc().syscall(_TGKILL, self._pid, int(self._watched_thread), signal.SIGURG)
         return None if cpu_time == self._cpu_time_at_signal else timer
 
     def _observe(self) -> tuple[int, float] | None:
@@ -174,7 +174,7 @@ class ControlledClock(RealTimeClock):
         Threads are read one by one, so one could wake another that has been read, and then sleep.
         That would show in the program's CPU time, which the kernel counts in nanoseconds.
         """
-        if self._watched and not self._sleeps(self._watched):
+        if self._watched_thread and not self._is_sleeping(self._watched_thread):
             return None
         cpu_time = self._cpu_time()
         if self._last_idle and self._last_idle[0] == cpu_time:  # input wakes the poller first
@@ -183,8 +183,12 @@ class ControlledClock(RealTimeClock):
         self._last_idle = None
         for thread in os.listdir(f"/proc/{self._pid}/task"):  # noqa: PTH208 (faster)
             # `syscall` alone would show the old call of a thread that is being woken.
-            if not self._sleeps(thread) or len(call := self._read(thread, "syscall").split()) < 7:
-                self._watched = thread
+            # In a system call, the file has the call's number and its six arguments.
+            if (
+                not self._is_sleeping(thread)
+                or len(call := self._read(thread, "syscall").split()) < 7
+            ):
+                self._watched_thread = thread
                 return None
             calls[thread] = call
         polls = [
@@ -200,7 +204,7 @@ class ControlledClock(RealTimeClock):
             return None
         if (others and not polls and not is_blocked) or self._cpu_time() != cpu_time:
             return None
-        timer, self._watched = min(polls, default=(inf, ""))
+        timer, self._watched_thread = min(polls, default=(inf, ""))
         if len(polls) == 1 and not is_blocked:
             self._last_idle = cpu_time, timer
         return cpu_time, timer
@@ -208,7 +212,7 @@ class ControlledClock(RealTimeClock):
     def _cpu_time(self) -> int:
         return time.clock_gettime_ns(~self._pid << 3 | 2)  # as clock_getcpuclockid(3)
 
-    def _sleeps(self, thread: str) -> bool:
+    def _is_sleeping(self, thread: str) -> bool:
         return self._read(thread, "stat").rpartition(b") ")[2].startswith(b"S")
 
     def _read(self, thread: str, name: str) -> bytes:
@@ -218,7 +222,7 @@ class ControlledClock(RealTimeClock):
         return os.pread(self._files[path], 256, 0)
 
     def _forget_threads(self) -> None:
-        self._watched, self._last_idle = "", None
+        self._watched_thread, self._last_idle = "", None
         while self._files:
             os.close(self._files.popitem()[1])
 
@@ -254,21 +258,21 @@ def start_with_controlled_clock(
     # A shell waits until it is traced, and then becomes the program. Unlike `preexec_fn`, this is
     # safe in a process with threads. A shell drops variables with names such as `log.level`.
     dropped = [f"{k}={v}" for k, v in environment.items() if not (k.isascii() and k.isidentifier())]
-    waiting = ["/bin/sh", "-c", 'read -r _ && exec "$@" </dev/null', "sh"]
-    waiting += ["/usr/bin/env", "--", *dropped] if dropped else []
+    shell_prefix = ["/bin/sh", "-c", 'read -r _ && exec "$@" </dev/null', "sh"]
+    shell_prefix += ["/usr/bin/env", "--", *dropped] if dropped else []
     try:
         with ExitStack() as files:
-            gate, opener, page = *os.pipe(), _memfd_create()
-            for each in (gate, opener, page):
+            pipe_read, pipe_write, page = *os.pipe(), _memfd_create()
+            for each in (pipe_read, pipe_write, page):
                 files.callback(os.close, each)
             os.write(page, _CLOCK_GETTIME_STUB.ljust(2 * _PAGE_BYTES, b"\0"))
             counters = memoryview(mmap.mmap(page, 2 * _PAGE_BYTES)).cast("q")  # writes whole words
             counters[_UPTIME] = _INITIAL_UPTIME_NS
             counters[_BOOT_TIME] = _to_nanoseconds(now) - _INITIAL_UPTIME_NS
-            pid = launch([*waiting, *command], stdin=gate, pass_fds=[page])
+            pid = launch([*shell_prefix, *command], stdin=pipe_read, pass_fds=[page])
             try:
                 _ptrace(_SEIZE, pid, _TRACEEXEC | _EXITKILL)
-                os.write(opener, b"\n")
+                os.write(pipe_write, b"\n")
                 _run_until_exec(pid, path)
                 _redirect_clock(pid, page)
                 Path(f"/proc/{pid}/task/{pid}/syscall").read_bytes()
@@ -308,6 +312,8 @@ def resolve_go_binary(name: str, environment: Mapping[str, str]) -> str:
     header = b""
     with suppress(OSError, ValueError, OverflowError, struct.error), Path(path).open("rb") as file:
         header = file.read(64)
+        # From the ELF header: the identification, e_machine (62 is x86-64), e_shoff, e_shentsize
+        # and e_shstrndx.
         magic, machine, sections, size, names = struct.unpack("<5s13xH20xQ10xH2xH", header)
         if (magic, machine) == (b"\x7fELF\x02", 62):
             file.seek(sections + names * size)
@@ -353,8 +359,8 @@ def _redirect_clock(pid: int, page: int) -> None:
         instruction = os.pread(memory, 2, saved[_RIP])
         os.pwrite(memory, b"\x0f\x05", saved[_RIP])  # syscall
         # The entry may have only five bytes, so the page must be in reach of a relative jump.
-        near, access = vdso - (1 << 30), mmap.PROT_READ | mmap.PROT_WRITE
-        code = system_call(_MMAP, near, 2 * _PAGE_BYTES, access, mmap.MAP_SHARED, page, 0)
+        address_hint, access = vdso - (1 << 30), mmap.PROT_READ | mmap.PROT_WRITE
+        code = system_call(_MMAP, address_hint, 2 * _PAGE_BYTES, access, mmap.MAP_SHARED, page, 0)
         if abs(distance := code - (entry + 5)) >= 1 << 31:
             raise OSError("no free memory near the vDSO")
         system_call(_MPROTECT, code, _PAGE_BYTES, mmap.PROT_READ | mmap.PROT_EXEC)

@@ -81,27 +81,27 @@ class LinuxNamespaces:
 
     def __init__(self) -> None:
         self.is_isolated = not isolation_unavailable_reason() and _has_cap_sys_admin()
-        self._place: _SavedNamespaces | None = None
+        self._namespaces: _SavedNamespaces | None = None
         if self.is_isolated:
             with _restore_namespaces_on_exit():
                 _unshare()
-                self._place = _SavedNamespaces()
+                self._namespaces = _SavedNamespaces()
 
     @contextmanager
     def entered(self, *, network_only: bool = False) -> Iterator[None]:
         """Run a block inside. Its sockets and children stay there. It must start no thread."""
-        if self._place is None:
+        if self._namespaces is None:
             yield
         elif network_only:
             with closing(_SavedNamespaces()) as before:
                 try:
-                    self._place.enter_network()
+                    self._namespaces.enter_network()
                     yield
                 finally:
                     before.enter_network()
         else:
             with _restore_namespaces_on_exit():
-                self._place.enter()
+                self._namespaces.enter()
                 yield
 
     def set_hostname(self, name: str) -> None:
@@ -112,15 +112,15 @@ class LinuxNamespaces:
 
     def mount(self, mounts: Mapping[Path, Path], keep: Collection[Path]) -> None:
         """Show each source at its target path inside. See :func:`_mount_privately`."""
-        if self._place is not None and mounts:
-            with closing(self._place), self.entered():
+        if self._namespaces is not None and mounts:
+            with closing(self._namespaces), self.entered():
                 _mount_privately(mounts, keep)
-                self._place = _SavedNamespaces()
+                self._namespaces = _SavedNamespaces()
 
     def close(self) -> None:
         """Release the namespaces."""
-        if self._place is not None:
-            self._place.close()
+        if self._namespaces is not None:
+            self._namespaces.close()
 
 
 class _SavedNamespaces:

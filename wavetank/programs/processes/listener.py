@@ -30,12 +30,12 @@ class _ClientSocket:
         ask: RequestHandler,
         tls: TlsContextFactory | None,
     ) -> None:
-        self._offer = tls
+        self._tls_factory = tls
         self._tls: ssl.SSLObject | None = None
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._peer, self._selector = peer, selector
         self._unsent = bytearray()
-        self._talk = ServerConnection(ask, self._send, self._flush)
+        self._connection = ServerConnection(ask, self._send, self._flush)
         peer.setblocking(False)
         with suppress(OSError):
             peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -51,19 +51,19 @@ class _ClientSocket:
                 data = b""
             if not data:
                 self.close()
-            elif not self._talk.is_closed:
+            elif not self._connection.is_closed:
                 try:
                     if data := self._decrypt(data):
-                        self._talk.receive(data)
+                        self._connection.receive(data)
                 except ssl.SSLError:
                     self.close()
                 except BadRequestError as error:
-                    self._talk.answer(error.answer)
+                    self._connection.answer(error.answer)
         self._flush()
 
     def _decrypt(self, data: bytes) -> bytes:
         """Return the plain bytes. The first byte of a connection tells whether it uses TLS."""
-        offer, self._offer = self._offer, None
+        offer, self._tls_factory = self._tls_factory, None
         if offer is not None and data.startswith(_TLS_HANDSHAKE):
             self._tls = offer().wrap_bio(self._incoming, self._outgoing, server_side=True)
         if self._tls is None:
@@ -93,14 +93,14 @@ class _ClientSocket:
         except OSError:
             self.close()
             return
-        if self._talk.is_closed and not self._unsent:
+        if self._connection.is_closed and not self._unsent:
             self.close()
         else:
             events = selectors.EVENT_READ | (selectors.EVENT_WRITE if self._unsent else 0)
             self._selector.modify(self._peer, events, self)
 
     def close(self) -> None:
-        self._talk.is_closed = True
+        self._connection.is_closed = True
         if self._peer.fileno() >= 0:
             self._selector.unregister(self._peer)
             self._peer.close()
@@ -122,7 +122,7 @@ class HttpListener:
         self._selector.register(self._socket, selectors.EVENT_READ)
         self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
 
-    def _ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
+    def _dispatch(self, talk: ServerConnection, request: IncomingRequest) -> None:
         if self.proxy is not None and not request.target.startswith("/"):
             self.proxy(talk, request)
         elif why := cross_origin_refusal_reason(request.headers, "http"):
@@ -143,7 +143,7 @@ class HttpListener:
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
-                _ClientSocket(self._socket.accept()[0], self._selector, self._ask, self._tls)
+                _ClientSocket(self._socket.accept()[0], self._selector, self._dispatch, self._tls)
 
     def disconnect(self) -> None:
         """Close all connections, including those that have not been accepted yet."""

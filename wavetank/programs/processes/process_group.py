@@ -90,6 +90,7 @@ def _group_processes(leader: int) -> list[_ProcessTableRow]:
     """Return the members of a process group, and their descendants in other groups."""
     table = _process_table()
     members = [each for each in table if each.group == leader]
+    # The list grows during the loop, so that grandchildren are found too.
     for member in members:
         members += [each for each in table if each.parent == member.pid and each.group != leader]
     return members
@@ -102,6 +103,7 @@ def pids_if_all_asleep(leader: int) -> list[int]:
         entries = list(
             _read_proc_stats(t for each in members for t in _PROC.glob(f"{each.pid}/task/*"))
         )
+    # The process states S, I and Z are sleeping, idle and zombie.
     return [each.pid for each in members] if all(each.state in "SIZ" for each in entries) else []
 
 
@@ -157,12 +159,12 @@ class ProcessGroup(Process):
     ) -> None:
         self._inside, self._conceal = inside, conceal
         self._environment = environment = isolated_environment(home, url, variables, namespace)
-        words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
-        super().__init__(name, words, home / "operator.log", env=environment)
-        self._words = words
+        argv = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
+        super().__init__(name, argv, home / "operator.log", env=environment)
+        self._base_command = argv
         self.clock = RealTimeClock(self, _NO_START_TIME_MESSAGE)
         self._known: list[_ProcessTableRow] = []
-        self._scanned, self._newest_pid = 0.0, b""
+        self._scanned_at, self._newest_pid = 0.0, b""
         self._last_asleep: GroupThreadActivity | None = None
 
     def error(self, problem: str) -> BadInput:
@@ -175,7 +177,7 @@ class ProcessGroup(Process):
 
     def configure(self, arguments: Sequence[str], variables: Mapping[str, str]) -> None:
         """Add ``arguments`` and ``variables`` to the next start. It keeps its home and cluster."""
-        self._command = [*self._words, *arguments]
+        self._command = [*self._base_command, *arguments]
         self._environment.update(
             {k: v for k, v in variables.items() if k not in _RESERVED_ENV_VARS}
         )
@@ -207,7 +209,7 @@ class ProcessGroup(Process):
         with self._inside():
             leader = super()._launch(command, **options)
         register_cleanup(-leader)
-        self._scanned = 0.0
+        self._scanned_at = 0.0
         return leader
 
     @property
@@ -224,7 +226,7 @@ class ProcessGroup(Process):
                 all(each.state in "SIZ" for each in _group_processes(self.pid)), {}
             )
         with suppress(OSError):
-            if monotonic() - self._scanned < _RESCAN_INTERVAL_S:
+            if monotonic() - self._scanned_at < _RESCAN_INTERVAL_S:
                 usage = _read_thread_activity(self._known)
                 if not usage.is_asleep or (usage.threads and usage == self._last_asleep):
                     return usage
@@ -236,7 +238,7 @@ class ProcessGroup(Process):
             before = _read_thread_activity(self._known)
         except OSError:
             before = None
-        self._known, self._scanned = _group_processes(self.pid), monotonic()
+        self._known, self._scanned_at = _group_processes(self.pid), monotonic()
         try:
             usage = _read_thread_activity(self._known)
         except OSError:
@@ -249,6 +251,7 @@ class ProcessGroup(Process):
     def cpu_seconds(self) -> float:
         """The CPU time that the leader has used, or 0 where the system does not tell."""
         with suppress(OSError):
+            # utime and stime, in clock ticks.
             times = (_PROC / f"{self.pid}/stat").read_bytes().rpartition(b")")[2].split()[11:13]
             return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
         return 0.0
@@ -258,13 +261,15 @@ class ProcessGroup(Process):
         if (leader := self.pid) is None:
             return
         with defer_interrupts() as interrupts:
-            strays: list[int] = []
+            outside_group: list[int] = []
             try:
                 with suppress(OSError):
                     os.killpg(leader, signal.SIGSTOP)  # no member may fork or exit during the scan
-                strays = [each.pid for each in _group_processes(leader) if each.group != leader]
+                outside_group = [
+                    each.pid for each in _group_processes(leader) if each.group != leader
+                ]
             finally:
-                for target in (-leader, *strays):
+                for target in (-leader, *outside_group):
                     with suppress(OSError):
                         os.kill(target, signal.SIGKILL)
                 unregister_cleanup(-leader)

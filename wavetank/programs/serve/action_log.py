@@ -26,7 +26,7 @@ class ActionLog:
 
     def __init__(self) -> None:
         self._file: IO[bytes] | None = None
-        self._ends = [0]
+        self._batch_offsets = [0]
         self._length, self._is_full = 0, False
 
     def add(self, actions: Sequence[Action]) -> bool:
@@ -38,9 +38,9 @@ class ActionLog:
             if self._file is None:
                 self._file = tempfile.TemporaryFile(buffering=0)  # noqa: SIM115
                 weakref.finalize(self, self._file.close)
-            self._file.seek(self._ends[-1], os.SEEK_SET)
+            self._file.seek(self._batch_offsets[-1], os.SEEK_SET)
             if self._file.write(data) == len(data):
-                self._ends.append(self._ends[-1] + len(data))
+                self._batch_offsets.append(self._batch_offsets[-1] + len(data))
                 self._length += len(actions)
                 return True
         self._is_full = True
@@ -50,7 +50,7 @@ class ActionLog:
         return self._length
 
     def __iter__(self) -> Iterator[Action]:
-        for start, end in zip(self._ends, self._ends[1:], strict=False):
+        for start, end in zip(self._batch_offsets, self._batch_offsets[1:], strict=False):
             assert self._file is not None
             self._file.seek(start)
             yield from pickle.loads(zlib.decompress(self._file.read(end - start)))

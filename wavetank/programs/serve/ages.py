@@ -15,8 +15,8 @@ _MINUTE, _HOUR, _DAY, _YEAR = 60, 3600, 86400, 365 * 86400
 def _format_two_units(seconds: int, large: tuple[int, str], small: tuple[int, str]) -> str:
     """Format a duration in two units (``2d3h``), omitting the smaller if it is zero (``2d``)."""
     count, rest = divmod(seconds, large[0])
-    more = rest // small[0]
-    return f"{count}{large[1]}" + (f"{more}{small[1]}" if more else "")
+    small_count = rest // small[0]
+    return f"{count}{large[1]}" + (f"{small_count}{small[1]}" if small_count else "")
 
 
 def format_duration(seconds: int) -> str:
@@ -46,5 +46,5 @@ def format_age(said: Any, now: int) -> str:
     """Format the age of an API timestamp (``2026-11-28T13:00:00Z``), or ``<unknown>`` if
     missing.
     """
-    then = parse_time(said) if isinstance(said, str) else None
-    return "<unknown>" if then is None else format_duration(now - then)
+    timestamp = parse_time(said) if isinstance(said, str) else None
+    return "<unknown>" if timestamp is None else format_duration(now - timestamp)

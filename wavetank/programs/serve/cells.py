@@ -41,10 +41,12 @@ def get_path(data: Any, path: str, otherwise: Any = None) -> Any:
 
 
 def text_column(name: str, path: str, otherwise: Any = NONE, *, wide: bool = False) -> Column:
+    """Return a column with the text at ``path``, or ``otherwise`` if that is unset or empty."""
     return Column(name, lambda data, now: str(get_path(data, path, otherwise) or otherwise), wide)
 
 
 def count_column(name: str, path: str) -> Column:
+    """Return an integer column with the value at ``path``, or 0 if it is unset."""
     return Column(name, lambda data, now: get_path(data, path, 0), type="integer")
 
 
@@ -55,23 +57,23 @@ AGE_COLUMN = Column(
 
 
 def format_selector(said: Any) -> str:
-    """Format a label selector: ``app=web,tier in (a,b)``."""
+    """Format the label selector ``said``, as in ``app=web,tier in (a,b)``."""
     if not said:
         return NONE
     if "matchLabels" not in said and "matchExpressions" not in said:
         return ",".join(f"{key}={value}" for key, value in sorted(said.items()))
     labels = said.get("matchLabels") or {}
-    words = [f"{key}={value}" for key, value in sorted(labels.items())]
+    requirements = [f"{key}={value}" for key, value in sorted(labels.items())]
     for each in said.get("matchExpressions") or ():
         key, values = each["key"], ",".join(each.get("values") or ())
         match each["operator"]:
             case "Exists":
-                words.append(key)
+                requirements.append(key)
             case "DoesNotExist":
-                words.append(f"!{key}")
+                requirements.append(f"!{key}")
             case operator:
-                words.append(f"{key} {operator.lower()} ({values})")
-    return ",".join(words) or NONE
+                requirements.append(f"{key} {operator.lower()} ({values})")
+    return ",".join(requirements) or NONE
 
 
 def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
@@ -79,7 +81,7 @@ def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]
 
     def each(field: str) -> CellFormatter:
         return lambda data, now: ",".join(
-            str(one.get(field, "")) for one in get_path(data, f"{path}.containers", ())
+            str(container.get(field, "")) for container in get_path(data, f"{path}.containers", ())
         )
 
     found = (
@@ -88,20 +90,20 @@ def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]
     )
     if not selected_by:
         return found
-    by = Column(
+    selector_column = Column(
         "Selector", lambda data, now: format_selector(get_path(data, selected_by)), wide=True
     )
-    return (*found, by)
+    return (*found, selector_column)
 
 
 def format_external_ip(data: ObjectJson, now: int) -> str:
     ingress = get_path(data, "status.loadBalancer.ingress", ())
-    given = [each.get("ip") or each.get("hostname", "") for each in ingress]
-    given += get_path(data, "spec.externalIPs", ())
+    addresses = [each.get("ip") or each.get("hostname", "") for each in ingress]
+    addresses += get_path(data, "spec.externalIPs", ())
     kind = get_path(data, "spec.type", "ClusterIP")
     if kind == "ExternalName":
         return str(get_path(data, "spec.externalName", ""))
-    return ",".join(given) or ("<pending>" if kind == "LoadBalancer" else NONE)
+    return ",".join(addresses) or ("<pending>" if kind == "LoadBalancer" else NONE)
 
 
 def format_service_ports(data: ObjectJson, now: int) -> str:
@@ -147,9 +149,11 @@ def node_address_cell(kind: str) -> CellFormatter:
 
 
 def format_job_status(data: ObjectJson, now: int) -> str:
-    said = {c["type"] for c in get_path(data, "status.conditions", ()) if c.get("status") == "True"}
+    true_conditions = {
+        c["type"] for c in get_path(data, "status.conditions", ()) if c.get("status") == "True"
+    }
     for kind in ("Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"):
-        if kind in said:
+        if kind in true_conditions:
             return kind
     return "Terminating" if get_path(data, "metadata.deletionTimestamp") else "Running"
 
@@ -217,8 +221,9 @@ def format_claim_ref(data: ObjectJson, now: int) -> str:
 
 
 def quota_cell(of: str) -> CellFormatter:
-    """Return a cell with used/hard amounts (``cpu: 1/2``), for limits or for all other
-    resources.
+    """Return a cell with used/hard amounts, such as ``cpu: 1/2``.
+
+    If ``of`` is "limits", it shows the ``limits.*`` resources, and otherwise all others.
     """
 
     def cell(data: ObjectJson, now: int) -> str:
@@ -256,13 +261,13 @@ def format_hpa_targets(data: ObjectJson, now: int) -> str:
             if index < len(current_metrics)
             else {}
         )
-        goal, unit = source.get("target") or {}, ""
+        target, unit = source.get("target") or {}, ""
         for key in ("averageUtilization", "averageValue", "value"):
-            if goal.get(key) is not None:
+            if target.get(key) is not None:
                 unit = "%" if key == "averageUtilization" else ""
-                seen = "<unknown>" if current.get(key) is None else f"{current[key]}{unit}"
+                current_text = "<unknown>" if current.get(key) is None else f"{current[key]}{unit}"
                 name = f"{source['name']}: " if "name" in source else ""
-                parts.append(f"{name}{seen}/{goal[key]}{unit}")
+                parts.append(f"{name}{current_text}/{target[key]}{unit}")
                 break
     return ", ".join(parts) or NONE
 

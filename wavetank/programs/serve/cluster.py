@@ -140,8 +140,8 @@ class Cluster:
     def token_for(self, account: str) -> str:
         """Return a token of the service account ``namespace/name``. Raises ``BadInput``."""
         spec = FrozenMap({"expirationSeconds": MAX_SECONDS})
-        door, (namespace, name) = self._door, parse_service_account(account)
-        issued = door.tokens.request(door.session.plane, namespace, name, spec)
+        server, (namespace, name) = self._door, parse_service_account(account)
+        issued = server.tokens.request(server.session.plane, namespace, name, spec)
         if isinstance(issued, HttpResponse):
             raise BadInput(
                 f"there is no ServiceAccount {namespace}/{name}; add it to the manifests"
@@ -165,11 +165,11 @@ class Cluster:
             "namespace": "default" if account is None else parse_service_account(account)[0],
         }
         with ExitStack() as stack:
-            own = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-")))
-            folder = folder or own / "serviceaccount"
+            temp_dir = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-")))
+            folder = folder or temp_dir / "serviceaccount"
             stack.enter_context(service_account_files(folder, **access))
             yield self.environment | {
-                "KUBECONFIG": str(write_kubeconfig(own / "kubeconfig", self.url, **access)),
+                "KUBECONFIG": str(write_kubeconfig(temp_dir / "kubeconfig", self.url, **access)),
                 "KUBERNETES_SERVICE_HOST": HOST,
                 "KUBERNETES_SERVICE_PORT": self.url.rpartition(":")[2],
                 "WAVETANK_ADMIN_KUBECONFIG": str(self.kubeconfig),
@@ -199,12 +199,12 @@ class Cluster:
     @property
     def steps(self) -> int:
         """The number of actions so far."""
-        return self._do(lambda: self._door.session.steps)
+        return self._in_server_thread(lambda: self._door.session.steps)
 
     @property
     def requests(self) -> tuple[Call, ...]:
         """The requests that clients have sent so far."""
-        return self._do(lambda: client_requests_in(self._door.session.actions()))
+        return self._in_server_thread(lambda: client_requests_in(self._door.session.actions()))
 
     @property
     def watches(self) -> tuple[str, ...]:
@@ -218,29 +218,31 @@ class Cluster:
         """
         if path.exists():
             read_trace(path)
-        write_atomically(path, dump_trace(self._do(self._door.session.trace)))
+        write_atomically(path, dump_trace(self._in_server_thread(self._door.session.trace)))
 
     def settle(self) -> None:
         """Run the controllers, the scheduler and the kubelets until they are idle."""
-        self._do(self._door.release_jobs)
+        self._in_server_thread(self._door.release_jobs)
 
     def pass_time(self, seconds: int) -> None:
         """Advance simulated time by ``seconds``, then settle."""
-        self._do(self._door.session.release_jobs)
-        self._do(lambda: self._door.move(lambda: self._door.session.pass_time(seconds)))
+        self._in_server_thread(self._door.session.release_jobs)
+        self._in_server_thread(
+            lambda: self._door.move(lambda: self._door.session.pass_time(seconds))
+        )
 
     def end_watches(self) -> None:
         """End all open watches. Their clients have already been sent the available events."""
-        self._do(self._door.end_watches)
+        self._in_server_thread(self._door.end_watches)
 
     def rest(self) -> None:
         """Check the ``eventually`` invariants, assuming that clients send no more requests.
 
         Violations are added to ``broken``. The cluster's state does not change.
         """
-        self._do(self._door.session.rest)
+        self._in_server_thread(self._door.session.rest)
 
-    def _do(self, work: Callable[[], T]) -> T:
+    def _in_server_thread(self, work: Callable[[], T]) -> T:
         """Run ``work`` in the server's thread, or here if that is the caller's or has ended."""
         if not self._loop.is_running() or threading.current_thread().name == _THREAD_NAME:
             return work()
@@ -293,7 +295,7 @@ def serving(
 
     Raises ``BadInput`` for invalid arguments.
     """
-    pace = TimeMode.parse(time)
+    time_mode = TimeMode.parse(time)
     if config is None:
         config = load_cluster_config(paths, feature_gates, as_is=as_is)
     elif not as_is:
@@ -304,11 +306,11 @@ def serving(
     context, authority = server_certificate(*hosts) if tls else (None, "")
     if authority:
         config = _with_root_ca(config, authority)
-    if pace.is_real and not config.begins:
+    if time_mode.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))
-    chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
-    fate = chosen.fate(is_replicated=model == "full")
-    if fate is not None:
+    fault_options = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
+    schedule = fault_options.fate(is_replicated=model == "full")
+    if schedule is not None:
         config = with_unlimited_faults(
             config, spare=0 if model == "full" else len(SPARE_SERVER_LAGS)
         )
@@ -318,32 +320,32 @@ def serving(
         on_broken=on_broken,
     )
     session.earlier = ActionLog()
-    if pace.works:
+    if time_mode.works:
         session.settle()
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever, name=_THREAD_NAME, daemon=True)
     thread.start()
     try:
         with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
-            door = SessionServer(
+            server = SessionServer(
                 session,
-                pace,
-                fate,
+                time_mode,
+                schedule,
                 tls=context,
                 webhook_services=webhook_services,
                 allow_hosts=hosts,
-                fault_client=chosen.client,
+                fault_client=fault_options.client,
             )
             try:
-                number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
+                bound_port = asyncio.run_coroutine_threadsafe(server.start(port), loop).result()
             except OSError as error:
                 raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
             try:
                 yield Cluster(
-                    door, loop, f"{door.scheme}://{HOST}:{number}", Path(folder), authority
+                    server, loop, f"{server.scheme}://{HOST}:{bound_port}", Path(folder), authority
                 )
             finally:
-                asyncio.run_coroutine_threadsafe(door.stop(), loop).result()
+                asyncio.run_coroutine_threadsafe(server.stop(), loop).result()
     finally:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()

@@ -354,8 +354,8 @@ DEFAULT_COLUMNS = (NAME_COLUMN, AGE_COLUMN)
 
 def columns_of(kind: str, defined: Iterable[ObjectJson] = ()) -> tuple[Column, ...]:
     """Return a kind's columns. ``defined`` is a CRD's ``additionalPrinterColumns``."""
-    own = tuple(_printer_column(each) for each in defined)
-    return (NAME_COLUMN, *own) if own else COLUMNS_BY_KIND.get(kind, DEFAULT_COLUMNS)
+    custom = tuple(_printer_column(each) for each in defined)
+    return (NAME_COLUMN, *custom) if custom else COLUMNS_BY_KIND.get(kind, DEFAULT_COLUMNS)
 
 
 def _printer_column(entry: ObjectJson) -> Column:

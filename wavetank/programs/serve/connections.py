@@ -72,7 +72,7 @@ class Connection(asyncio.Protocol):
         self.is_held = False
         self._server, self._requests = server, RequestParser()
         self._transport: asyncio.Transport
-        self._since = monotonic()
+        self._timeout_start = monotonic()
         self._pending: asyncio.Task[None] | None = None
         self._is_refused = self._has_ended = self._waits = False
 
@@ -91,9 +91,9 @@ class Connection(asyncio.Protocol):
         if self.stream is not None or self._is_refused:
             return
         if not self._requests.is_begun:
-            self._since = monotonic()
+            self._timeout_start = monotonic()
         self._requests.receive(data)
-        self._go_on()
+        self._process_next_request()
 
     def eof_received(self) -> bool:
         """Handle a half-close: pending requests are still answered, but a watch is closed."""
@@ -101,22 +101,22 @@ class Connection(asyncio.Protocol):
         if self.stream is not None or self._is_refused:
             return False
         self._requests.receive(b"")
-        self._go_on()
+        self._process_next_request()
         return self._transport.can_write_eof()  # TLS has no half-close
 
     def pause_writing(self) -> None:
         """Apply backpressure: the client is not reading."""
-        self.is_held, self._since = True, monotonic()
+        self.is_held, self._timeout_start = True, monotonic()
         if not self._has_ended:
             self._transport.pause_reading()
 
     def resume_writing(self) -> None:
         """Continue with requests or watch events now that the client has caught up."""
-        self.is_held, self._since = False, monotonic()
+        self.is_held, self._timeout_start = False, monotonic()
         if not self._has_ended:
             self._transport.resume_reading()
         if self.stream is None:
-            self._go_on()
+            self._process_next_request()
         else:
             self._server.reads_again()
 
@@ -129,7 +129,7 @@ class Connection(asyncio.Protocol):
 
     # -- Requests ---------------------------------------------------------------------------------
 
-    def _go_on(self) -> None:
+    def _process_next_request(self) -> None:
         """Answer the next request if it is complete. Other connections run before the one after."""
         if self.is_held or self._waits or self._is_refused or self._transport.is_closing():
             return
@@ -142,8 +142,8 @@ class Connection(asyncio.Protocol):
             self._answer(request)
         elif self._has_ended:
             self._transport.close()
-        elif word := self._requests.word():
-            self._transport.write(word)
+        elif interim_response := self._requests.word():
+            self._transport.write(interim_response)
 
     def _answer(self, request: IncomingRequest) -> None:
         answer = self._server.answer(request)
@@ -159,7 +159,7 @@ class Connection(asyncio.Protocol):
         self._respond(request, await answer())
 
     def _respond(self, request: IncomingRequest, answer: ResponseOrStream) -> None:
-        keeps = self._requests.keeps
+        keep_alive = self._requests.keeps
         if isinstance(answer, WatchStream):
             self.stream = answer
             self._transport.write(encode_stream_head(is_chunked=self._requests.is_chunked))
@@ -170,9 +170,9 @@ class Connection(asyncio.Protocol):
         if answer.late:
             self._waits = True
             loop = asyncio.get_running_loop()
-            loop.call_later(answer.late, self._say, request, answer, keeps)
+            loop.call_later(answer.late, self._say, request, answer, keep_alive)
         else:
-            self._say(request, answer, keeps)
+            self._say(request, answer, keep_alive)
         self._server.follow_up(request)
 
     def _say(self, request: IncomingRequest, answer: ServerResponse, keeps: bool) -> None:
@@ -185,12 +185,12 @@ class Connection(asyncio.Protocol):
         if not keeps:
             self._transport.close()
         elif self._requests.is_begun or self._has_ended:
-            asyncio.get_running_loop().call_soon(self._go_on)
+            asyncio.get_running_loop().call_soon(self._process_next_request)
 
     def refuse(self, answer: ServerResponse) -> None:
         """Send a final error. Linger, since a client that is still sending cannot read it yet."""
         self._transport.write(encode_response(answer, keeps=False))
-        self._is_refused, self._since = True, monotonic()
+        self._is_refused, self._timeout_start = True, monotonic()
         if self._has_ended:
             self._transport.close()
         elif self._transport.can_write_eof():
@@ -219,7 +219,7 @@ class Connection(asyncio.Protocol):
 
     def look(self, now: float) -> None:
         """Close the connection if one of its timeouts has expired."""
-        elapsed = now - self._since
+        elapsed = now - self._timeout_start
         if self._is_refused:
             self._end_after(LINGER_S, elapsed, self._transport.abort)
         elif self.is_held:
@@ -227,8 +227,8 @@ class Connection(asyncio.Protocol):
         elif self._waits:
             return
         elif self.stream is None and self._requests.is_begun:
-            slow = error_response(408, "timed out while reading the request", "Timeout")
-            self._end_after(READ_TIMEOUT_S, elapsed, lambda: self.refuse(slow))
+            timeout_response = error_response(408, "timed out while reading the request", "Timeout")
+            self._end_after(READ_TIMEOUT_S, elapsed, lambda: self.refuse(timeout_response))
         elif self.stream is None:
             self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.close)
 

@@ -48,10 +48,10 @@ class ContainerCreatedObjects:
             impersonated_user(service_account_username(namespace, account), []),
             stored_rbac_policy(plane),
         )
-        own = {(each.kind, each.key) for each in _config_references(pod) if not each.optional}
+        required = {(each.kind, each.key) for each in _config_references(pod) if not each.optional}
         for kind, resource in _RESOURCE_BY_KIND.items():
             if policy.authorize(user, AccessAttributes("create", "", resource, namespace)).allowed:
-                outputs = {(kind, f"{namespace}/{name}") for name in names} - own
+                outputs = {(kind, f"{namespace}/{name}") for name in names} - required
                 self._creators |= dict.fromkeys(outputs, pod.metadata.name)
 
     def needed(self, plane: ControlPlane) -> Iterator[tuple[str, dict[str, Any], str]]:

@@ -94,10 +94,10 @@ def disabled_components(selection: str) -> tuple[str, ...]:
 
 
 def _without_per_namespace_object(
-    config: KubeConfig, made: Callable[[str], KubeObject]
+    config: KubeConfig, make_object: Callable[[str], KubeObject]
 ) -> KubeConfig:
     """Remove the object that a controller makes in each namespace, given as a function of it."""
-    objects = (each for each in config.objects if each != made(each.metadata.namespace))
+    objects = (each for each in config.objects if each != make_object(each.metadata.namespace))
     return evolve(config, objects=tuple(objects))
 
 
@@ -114,11 +114,11 @@ def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
         config = evolve(config, objects=objects)
     if ROOT_CA_PUBLISHER.name in disabled:
         config = _without_per_namespace_object(
-            config, lambda space: root_ca_config_map(space, config.root_ca)
+            config, lambda namespace: root_ca_config_map(namespace, config.root_ca)
         )
     if SERVICE_ACCOUNT_CONTROLLER.name in disabled:  # as envtest does
         config = _without_per_namespace_object(
-            config, lambda space: ServiceAccount(ObjectMeta("default", space))
+            config, lambda namespace: ServiceAccount(ObjectMeta("default", namespace))
         )
         plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT_PLUGIN)
         config = evolve(config, disabled_admission_plugins=plugins)

@@ -1,8 +1,8 @@
 """API discovery: the documents at ``/api``, ``/apis`` and the paths below them.
 
 Models ``apiserver/pkg/endpoints/discovery``, both per group version and aggregated. Everything is
-derived from the table of kinds; a custom kind appears as soon as its CRD exists. Access and
-identity reviews are answered without storage, in ``access``.
+derived from the table of kinds, in which each ``row`` is a :class:`Kind`. A custom kind appears as
+soon as its CRD exists. Access and identity reviews are answered without storage, in ``access``.
 """
 
 from __future__ import annotations
@@ -106,8 +106,8 @@ def _subresources_of(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str,
     """Yield the name, group, version, kind and verbs of each subresource."""
     is_account = (row.group, row.kind) == ("", "ServiceAccount")  # tokens are issued in ``tokens``
     for name in (*row.subresources, *("token",) * is_account):
-        own = (row.group, row.version, row.kind, ("get", "patch", "update"))
-        yield (name, *_SUBRESOURCES.get(name, own))
+        like_parent = (row.group, row.version, row.kind, ("get", "patch", "update"))
+        yield (name, *_SUBRESOURCES.get(name, like_parent))
 
 
 def build_resource_list(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:

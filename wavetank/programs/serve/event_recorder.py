@@ -41,7 +41,7 @@ class EventRecorder:
     def __init__(self) -> None:
         self._series: dict[EventRecord, _EventSeries] = {}
         self._numbers = count(1)
-        self._has_news = False
+        self._has_unwritten = False
 
     def record(self, report: EventRecord, now: int) -> None:
         """Count one occurrence."""
@@ -51,7 +51,7 @@ class EventRecorder:
                 f"{report.subject.name[:230]}.{next(self._numbers):016x}", now, now
             )
         series.last, series.count = now, series.count + 1
-        self._series[report], self._has_news = series, True
+        self._series[report], self._has_unwritten = series, True
         if len(self._series) > MAX_EVENTS:
             del self._series[next(iter(self._series))]
 
@@ -61,9 +61,9 @@ class EventRecorder:
 
     def flush(self, write: SendWriteRequest) -> None:
         """Create or update the Events that have occurred since the last flush."""
-        if not self._has_news:
+        if not self._has_unwritten:
             return
-        self._has_news = False
+        self._has_unwritten = False
         for report, series in tuple(self._series.items()):
             if series.written < series.count:
                 _write_event(report, series, write)

@@ -141,24 +141,31 @@ class InjectedFault:
     @property
     def said(self) -> str:
         """A description of the fault without its target."""
-        words = next(way.words for way in FAULT_TYPES[self.sort] if way.what == self.what)
-        return words.format(seconds=self.seconds)
+        template = next(
+            fault_type.words
+            for fault_type in FAULT_TYPES[self.sort]
+            if fault_type.what == self.what
+        )
+        return template.format(seconds=self.seconds)
 
     def sentence(self) -> str:
         """Describe the fault and its target in one clause."""
-        said = self.said
-        which = "" if self.number == 1 else f" (occurrence {self.number})"
+        description = self.said
+        occurrence = "" if self.number == 1 else f" (occurrence {self.number})"
         match self.sort:
             case "watch":
-                return f"watch events for {self.where}{which} {said}"
+                return f"watch events for {self.where}{occurrence} {description}"
             case "controllers":
-                return f"round {self.number} of the built-in controllers {said}"
+                return f"round {self.number} of the built-in controllers {description}"
             case "user":
-                return f"user operation {self.number} {said}"
+                return f"user operation {self.number} {description}"
             case "history":
-                return f"an API server's cache stops just before {self.where}{which}; later, {said}"
+                return (
+                    f"an API server's cache stops just before "
+                    f"{self.where}{occurrence}; later, {description}"
+                )
             case _:
-                return f"{self.where}{which} {said}"
+                return f"{self.where}{occurrence} {description}"
 
 
 SINGLE_FAULT_ORDER = (
@@ -199,33 +206,33 @@ def enumerate_single_faults(
     so that one frequent request cannot use up a budget. The occurrences in ``after`` are skipped.
     """
 
-    def faults_of(sort: str, where: str, turn: int) -> Iterator[InjectedFault]:
-        names = [what for kind, what in SINGLE_FAULT_ORDER if kind == sort]
-        if sort in (READ_CATEGORY, WRITE_CATEGORY):
-            names = [what for what in names if what not in set(inapplicable_faults(where))]
-        if not where.startswith("POST"):
-            names = names[turn % len(names) :] + names[: turn % len(names)]
-        first = (after or {}).get((sort, where), 0) + 1
-        numbers = range(first, counts[sort, where] + 1)[:MAX_FAULTED_OCCURRENCES]
-        seconds = {way.what: way.seconds[-1] for way in FAULT_TYPES[sort]}
+    def faults_of(category: str, event: str, rotation: int) -> Iterator[InjectedFault]:
+        names = [name for kind, name in SINGLE_FAULT_ORDER if kind == category]
+        if category in (READ_CATEGORY, WRITE_CATEGORY):
+            names = [name for name in names if name not in set(inapplicable_faults(event))]
+        if not event.startswith("POST"):
+            names = names[rotation % len(names) :] + names[: rotation % len(names)]
+        first = (after or {}).get((category, event), 0) + 1
+        numbers = range(first, counts[category, event] + 1)[:MAX_FAULTED_OCCURRENCES]
+        seconds = {fault_type.what: fault_type.seconds[-1] for fault_type in FAULT_TYPES[category]}
         for shift in range(len(names)):
             for position, number in enumerate(numbers):
-                what = names[(shift + position) % len(names)]
-                yield InjectedFault(sort, where, number, what, seconds[what])
+                name = names[(shift + position) % len(names)]
+                yield InjectedFault(category, event, number, name, seconds[name])
 
     creations: list[Iterator[InjectedFault]] = []
     writes: list[Iterator[InjectedFault]] = []
     others: dict[str, list[Iterator[InjectedFault]]] = {}
-    for sort, where in counts:
-        if sort == HISTORY_CATEGORY:
+    for category, event in counts:
+        if category == HISTORY_CATEGORY:
             continue
-        if sort != WRITE_CATEGORY:
-            group = others.setdefault(sort, [])
-        elif where.endswith("/events"):
+        if category != WRITE_CATEGORY:
+            group = others.setdefault(category, [])
+        elif event.endswith("/events"):
             continue
         else:
-            group = creations if where.startswith("POST") else writes
-        group.append(faults_of(sort, where, len(group)))
+            group = creations if event.startswith("POST") else writes
+        group.append(faults_of(category, event, len(group)))
     yield from interleave(islice(each, INITIAL_FAULTS_PER_CREATE) for each in creations)
     rest = interleave(map(interleave, others.values()))
     yield from interleave((interleave(writes), interleave(creations), rest))
@@ -273,7 +280,8 @@ class FaultSchedule:
     def of(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
         """Count one occurrence of an event and return the fault to inject into it, or None.
 
-        ``without`` names the fault types that do not apply to this event.
+        ``sort`` is the event's category, and ``where`` identifies the event. ``without`` names the
+        fault types that do not apply to it.
         """
         self.counts[sort, where] += 1
         number = self.counts[sort, where]
@@ -281,7 +289,7 @@ class FaultSchedule:
             return None
         fault = None
         if self.given is None:
-            fault = self._drawn(sort, where, number, {*self.without, *without})
+            fault = self._draw_fault(sort, where, number, {*self.without, *without})
         for each in self.given or ():
             applies = each.sort == sort and each.what not in without
             if applies and fnmatchcase(where, each.where):
@@ -291,11 +299,14 @@ class FaultSchedule:
             self.struck.append(fault)
         return fault
 
-    def _drawn(self, sort: str, where: str, number: int, without: set[str]) -> InjectedFault | None:
+    def _draw_fault(
+        self, sort: str, where: str, number: int, without: set[str]
+    ) -> InjectedFault | None:
         if len(self.struck) >= self.most:
             return None
         text = f"{self.seed} {sort} {where} {number}"
         drawn = int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
+        # One hash decides in sequence whether there is a fault, its type and its duration.
         drawn, remainder = divmod(drawn, self.one_in[sort])
         if remainder:
             return None

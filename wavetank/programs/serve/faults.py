@@ -98,7 +98,7 @@ def touch_object(
 
 
 def apply_fault(call: Call, odd: InjectedFault | None) -> Call:
-    """Return the request with the fault applied."""
+    """Return the request with the fault ``odd`` applied, or unchanged if that is None."""
     if odd is None:
         return call
     if odd.what == "stale":
@@ -121,7 +121,7 @@ def faults_for_absent_components(plane: ControlPlane) -> list[str]:
         "node": any(kubelet_process_name(node) in plane.processes for node in plane.nodes[:1]),
         "collector": GARBAGE_COLLECTOR.name in plane.processes,
     }
-    return [what for what in exists if not exists[what]]
+    return [fault_name for fault_name in exists if not exists[fault_name]]
 
 
 def crash_component(session: Session, what: str) -> tuple[Action, ...]:
@@ -189,23 +189,25 @@ class FaultInjector:
         self._next.pop(watch, None)
         (self._spared_watches.discard if self._is_selected else self._spared_watches.add)(watch)
 
-    def _draw(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
+    def _draw(
+        self, category: str, where: str, without: Collection[str] = ()
+    ) -> InjectedFault | None:
         if self.client and (not self._has_started or _CRD_PATH in where):
             return None
-        self.eligible[sort] += 1
-        return self.fate.of(sort, where, without)
+        self.eligible[category] += 1
+        return self.fate.of(category, where, without)
 
     def alter(self, call: Call) -> Call:
         """Return a client's request as it reaches the API server, with any fault applied."""
-        sort = READ_CATEGORY if call.method == "GET" else WRITE_CATEGORY
+        category = READ_CATEGORY if call.method == "GET" else WRITE_CATEGORY
         shape = request_pattern(call.method, call.path)
         self.requests += 1
         self._has_connected |= self._is_selected
         self._has_started |= (
-            self._has_connected and sort == WRITE_CATEGORY and _LEASE_PATH not in shape
+            self._has_connected and category == WRITE_CATEGORY and _LEASE_PATH not in shape
         )
         where, without = f"{self.client or call.client} {shape}", tuple(inapplicable_faults(shape))
-        fault = self._draw(sort, where, without) if self._is_selected else None
+        fault = self._draw(category, where, without) if self._is_selected else None
         self.late = fault.seconds if fault is not None and fault.what == SLOW_RESPONSE_FAULT else 0
         if fault is not None and fault.what == "conflict":
             touch_object(self.session, call.path)
@@ -325,14 +327,14 @@ class FaultOptions:
         )
 
 
-def _fault_types_by_name(*sorts: str) -> dict[str, tuple[str, FaultType]]:
+def _fault_types_by_name(*categories: str) -> dict[str, tuple[str, FaultType]]:
     """Return the available fault types by name. If a name repeats, the earliest category wins."""
     return {
-        way.what: (sort, way)
-        for sort in reversed(sorts)
-        for way in FAULT_TYPES[sort]
-        if way.what not in OPERATOR_ONLY_FAULTS
-        and (sort, way.what) != (CONTROLLER_CATEGORY, "late")
+        fault_type.what: (category, fault_type)
+        for category in reversed(categories)
+        for fault_type in FAULT_TYPES[category]
+        if fault_type.what not in OPERATOR_ONLY_FAULTS
+        and (category, fault_type.what) != (CONTROLLER_CATEGORY, "late")
     }
 
 
@@ -357,12 +359,14 @@ def parse_fault(text: str) -> InjectedFault:
     """Parse a fault such as ``lose_answer@2:POST */pods`` (second match). Raises ``BadInput``."""
     head, _, shape = text.partition(":")
     name, _, number = head.partition("@")
-    sorts = (READ_CATEGORY, WRITE_CATEGORY) if "GET" in shape else (WRITE_CATEGORY, READ_CATEGORY)
-    fault_types = _fault_types_by_name(*sorts, WATCH_CATEGORY, CONTROLLER_CATEGORY)
+    categories = (
+        (READ_CATEGORY, WRITE_CATEGORY) if "GET" in shape else (WRITE_CATEGORY, READ_CATEGORY)
+    )
+    fault_types = _fault_types_by_name(*categories, WATCH_CATEGORY, CONTROLLER_CATEGORY)
     name = stored_fault_name("--fault", name, fault_types)
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):
         raise BadInput(f"--fault {truncate_name(text)}: expected a positive integer after the @")
-    sort, fault_type = fault_types[name]
+    category, fault_type = fault_types[name]
     return InjectedFault(
-        sort, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]
+        category, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]
     )

@@ -249,6 +249,7 @@ def _is_handled_by_model(path: str) -> bool:
 def _core_subresource(parts: list[str]) -> str:
     """Return the subresource of a core object in the path, such as ``log``, or ""."""
     rest = parts[2:] if parts[0] == "api" else []
+    # Skip namespaces/NAME, which leaves the resource, the name and the subresource.
     rest = rest[2:] if rest[:1] == ["namespaces"] and len(rest) > 4 else rest
     return rest[2] if len(rest) > 2 and rest[0] in PARTLY_SUPPORTED_RESOURCES else ""
 
@@ -263,8 +264,8 @@ def _serve_discovery_document(
         return error_response(
             405, "the server does not allow this method on the requested resource"
         )
-    rows = discovery.served_kinds(session.definitions())
-    document = _find_discovery_document(rows, parts, form)
+    kinds = discovery.served_kinds(session.definitions())
+    document = _find_discovery_document(kinds, parts, form)
     if document is None:
         return error_response(404, "the server could not find the requested resource")
     is_aggregated = document.get("kind") == AGGREGATED_DISCOVERY_KIND
@@ -285,7 +286,7 @@ SERVER_VERSION_INFO = {
 
 
 def _find_discovery_document(
-    rows: tuple[Kind, ...], parts: list[str], form: ResponseFormat
+    kinds: tuple[Kind, ...], parts: list[str], form: ResponseFormat
 ) -> dict[str, Any] | None:
     match parts:
         case []:
@@ -295,23 +296,23 @@ def _find_discovery_document(
         case ["version"]:
             return SERVER_VERSION_INFO
         case ["api" | "apis" as root] if form.kind == AGGREGATED_DISCOVERY_KIND:
-            return discovery.build_aggregated_discovery(rows, form.version, core=root == "api")
+            return discovery.build_aggregated_discovery(kinds, form.version, core=root == "api")
         case ["api"]:
             return discovery.build_core_versions()
         case ["apis"]:
-            return discovery.build_group_list(rows)
+            return discovery.build_group_list(kinds)
         case ["apis", group]:
-            return discovery.build_group(rows, group)
+            return discovery.build_group(kinds, group)
         case ["api", version]:
-            return discovery.build_resource_list(rows, version)
+            return discovery.build_resource_list(kinds, version)
         case ["apis", group, version]:
-            return discovery.build_resource_list(rows, f"{group}/{version}")
+            return discovery.build_resource_list(kinds, f"{group}/{version}")
         case ["openapi", "v2"]:
-            return openapi.build_v2_document(rows)
+            return openapi.build_v2_document(kinds)
         case ["openapi", "v3"]:
-            return openapi.build_v3_index(rows)
-        case ["openapi", "v3", *place]:
-            return openapi.build_v3_document(rows, "/".join(place))
+            return openapi.build_v3_index(kinds)
+        case ["openapi", "v3", *group_version]:
+            return openapi.build_v3_document(kinds, "/".join(group_version))
         case _:
             return None
 

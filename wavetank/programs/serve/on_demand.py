@@ -70,28 +70,31 @@ class OnDemandWriter:
         self._has_controllers = any(name.endswith("-controller") for name in plane.names)
         self.notices: list[str] = []
         for obj in plane.config.objects:
-            self._notice(self._unenforced(obj, None))
+            self._add_notices(self._unenforced(obj, None))
 
     def observe(self, observations: Iterable[Observation], plane: ControlPlane) -> None:
         """Take note of a step's observations."""
-        for seen in observations:
-            if type(seen) not in EVENT_OBSERVATION_TYPES:
+        for observation in observations:
+            if type(observation) not in EVENT_OBSERVATION_TYPES:
                 continue
-            for report in events_for_observation(seen, plane):
+            for report in events_for_observation(observation, plane):
                 self._events.record(report, plane.clock)
-            if not isinstance(seen, ApiEvent):
+            if not isinstance(observation, ApiEvent):
                 continue
-            if seen.kind == Pod.kind:
+            if observation.kind == Pod.kind:
                 self._pods_changed = True
-                was = seen.before and seen.before.status.phase
-                if was == "Pending" and seen.obj.status.phase in ("Running", "Succeeded"):
-                    self._outputs.add(seen.obj, plane)
-            elif seen.kind == "Event":
-                self._event_times.pop(seen.key, None)
-                if seen.verb != "deleted":
-                    self._event_times[seen.key] = plane.clock
-            elif (seen.kind, seen.verb) == ("Namespace", "deleted"):
-                self._events.forget_namespace(seen.key)
+                old_phase = observation.before and observation.before.status.phase
+                if old_phase == "Pending" and observation.obj.status.phase in (
+                    "Running",
+                    "Succeeded",
+                ):
+                    self._outputs.add(observation.obj, plane)
+            elif observation.kind == "Event":
+                self._event_times.pop(observation.key, None)
+                if observation.verb != "deleted":
+                    self._event_times[observation.key] = plane.clock
+            elif (observation.kind, observation.verb) == ("Namespace", "deleted"):
+                self._events.forget_namespace(observation.key)
 
     def prepare(self, call: Call) -> None:
         """Store the objects that a client's request may see or conflict with."""
@@ -107,11 +110,14 @@ class OnDemandWriter:
 
     def _bootstrap(self, root: str, namespace: str, plural: str, name: str | None) -> None:
         for data in _bootstrap_objects(plural):
-            home, own = data["metadata"].get("namespace", ""), data["metadata"]["name"]
-            is_wanted = namespace in ("", home) and name in (None, own)
-            if is_wanted and (plural, home, own) not in self._bootstrapped:
-                self._bootstrapped.add((plural, home, own))
-                scope = f"{root}/namespaces/{home}" if home else root
+            obj_namespace, obj_name = (
+                data["metadata"].get("namespace", ""),
+                data["metadata"]["name"],
+            )
+            is_wanted = namespace in ("", obj_namespace) and name in (None, obj_name)
+            if is_wanted and (plural, obj_namespace, obj_name) not in self._bootstrapped:
+                self._bootstrapped.add((plural, obj_namespace, obj_name))
+                scope = f"{root}/namespaces/{obj_namespace}" if obj_namespace else root
                 self._write("kube-apiserver", "POST", f"{scope}/{plural}", data)
 
     def with_notices(
@@ -120,12 +126,12 @@ class OnDemandWriter:
         """Return the response to a write with a warning for each notice that is new."""
         warning = response.headers.get("Warning", "")
         dropped = _DROPPED_FIELD_WARNING.findall(warning) if warning else ()
-        self._notice(f"{field} was dropped: it {why}" for field, why in dropped)
-        new = self._notice(
+        self._add_notices(f"{field} was dropped: it {why}" for field, why in dropped)
+        new = self._add_notices(
             message
-            for seen in observations
-            if isinstance(seen, ApiEvent) and seen.verb != "deleted"
-            for message in self._unenforced(seen.obj, seen.before)
+            for observation in observations
+            if isinstance(observation, ApiEvent) and observation.verb != "deleted"
+            for message in self._unenforced(observation.obj, observation.before)
         )
         if not new:
             return response
@@ -139,7 +145,7 @@ class OnDemandWriter:
             self._pods_changed = False
             for path, body, message in self._outputs.needed(plane):
                 if self._write("wavetank", "POST", path, body) == 201:
-                    self._notice((message,))
+                    self._add_notices((message,))
         if self._are_events_watched:
             self._events.flush(self._write)
         self._expire_events(plane.clock)
@@ -159,16 +165,18 @@ class OnDemandWriter:
         if self._has_controllers:
             yield from describe_uncalled_webhooks(obj)
 
-    def _notice(self, messages: Iterable[str]) -> list[str]:
+    def _add_notices(self, messages: Iterable[str]) -> list[str]:
         new = [each for each in dict.fromkeys(messages) if each not in self.notices]
         self.notices += new
         return new
 
     def _write(self, manager: str, method: str, path: str, body: dict[str, Any]) -> int:
-        type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         target = f"{path}?fieldManager={manager}"
         return self._send(
-            Call(SYSTEM_CLIENT_NAME, method, target, content_type=type, body=json.dumps(body))
+            Call(
+                SYSTEM_CLIENT_NAME, method, target, content_type=content_type, body=json.dumps(body)
+            )
         )
 
 

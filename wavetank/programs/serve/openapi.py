@@ -41,16 +41,20 @@ def _definition_name(name: str) -> str:
     return f"io.k8s.{package}.{rest.replace('/', '.')}"
 
 
-def _type_schema(type: str, at: str) -> dict[str, Any]:
+def _type_schema(type: str, ref_prefix: str) -> dict[str, Any]:
     if type.startswith("[]"):
-        return {"type": "array", "items": _type_schema(type[2:], at)}
+        return {"type": "array", "items": _type_schema(type[2:], ref_prefix)}
     if type.startswith("{}"):
-        return {"type": "object", "additionalProperties": _type_schema(type[2:], at)}
-    return {"$ref": at + _definition_name(type)} if "/" in type else dict(_SCALAR_SCHEMAS[type])
+        return {"type": "object", "additionalProperties": _type_schema(type[2:], ref_prefix)}
+    return (
+        {"$ref": ref_prefix + _definition_name(type)}
+        if "/" in type
+        else dict(_SCALAR_SCHEMAS[type])
+    )
 
 
-def _field_schema(field: FieldSchema, at: str) -> dict[str, Any]:
-    schema = _type_schema(field.type, at)
+def _field_schema(field: FieldSchema, ref_prefix: str) -> dict[str, Any]:
+    schema = _type_schema(field.type, ref_prefix)
     if field.values:
         schema["enum"] = list(field.values)
     if field.list_keys:
@@ -65,7 +69,7 @@ def _field_schema(field: FieldSchema, at: str) -> dict[str, Any]:
     return schema
 
 
-def _collect_schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]:
+def _collect_schemas(names: Iterable[str], ref_prefix: str) -> dict[str, dict[str, Any]]:
     """Return the schemas of the named structs and of all structs that they reference."""
     schemas: dict[str, dict[str, Any]] = {}
     pending = list(names)
@@ -77,7 +81,7 @@ def _collect_schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]
         required = [key for key, field in fields.items() if field.required]
         schemas[_definition_name(name)] = {
             "type": "object",
-            "properties": {key: _field_schema(field, at) for key, field in fields.items()},
+            "properties": {key: _field_schema(field, ref_prefix) for key, field in fields.items()},
             **({"required": required} if required else {}),
         }
         types = (field.type.lstrip("[]{}") for field in fields.values())
@@ -100,30 +104,30 @@ _WRITE_PARAMETERS = [
 def _openapi_paths(row: Kind) -> dict[str, Any]:
     """Return a kind's paths with their write parameters, which is all that clients look for."""
     root = f"/apis/{row.api_version}" if row.group else f"/api/{row.version}"
-    place = "/namespaces/{namespace}" if row.namespaced else ""
+    scope = "/namespaces/{namespace}" if row.namespaced else ""
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
-    answers = {"200": {"description": "OK"}}
+    responses = {"200": {"description": "OK"}}
     schema = {"$ref": f"#/components/schemas/{_definition_name(_schema_name(row))}"}
 
     def verb(action: str, *media_types: str) -> dict[str, Any]:
         extensions = {"x-kubernetes-action": action, "x-kubernetes-group-version-kind": kind}
         content = {each: {"schema": schema if action != "patch" else {}} for each in media_types}
         body = {"requestBody": {"content": content, "required": True}} if content else {}
-        return {**extensions, "parameters": _WRITE_PARAMETERS, **body, "responses": answers}
+        return {**extensions, "parameters": _WRITE_PARAMETERS, **body, "responses": responses}
 
     def parameters(*names: str) -> dict[str, Any]:
         common = {"in": "path", "required": True, "schema": {"type": "string"}}
         return {"parameters": [{"name": name, **common} for name in names]} if names else {}
 
-    inside = ("namespace",) if row.namespaced else ()
+    scope_parameters = ("namespace",) if row.namespaced else ()
     return {
-        f"{root}{place}/{row.plural}": {
-            **parameters(*inside),
+        f"{root}{scope}/{row.plural}": {
+            **parameters(*scope_parameters),
             "get": verb("list"),
             "post": verb("post", JSON_MEDIA_TYPE),
         },
-        f"{root}{place}/{row.plural}/{{name}}": {
-            **parameters(*inside, "name"),
+        f"{root}{scope}/{row.plural}/{{name}}": {
+            **parameters(*scope_parameters, "name"),
             "get": verb("get"),
             "put": verb("put", JSON_MEDIA_TYPE),
             "patch": verb("patch", *PATCH_MEDIA_TYPES),
@@ -137,14 +141,14 @@ def _schema_name(row: Kind) -> str:
     return _builtin_struct_name(row) or f"{row.group}/{row.version}/{row.kind}"
 
 
-def _kind_schemas(rows: Iterable[Kind], at: str) -> dict[str, Any]:
+def _kind_schemas(rows: Iterable[Kind], ref_prefix: str) -> dict[str, Any]:
     """Return the schemas for these kinds, each tagged with its group, version and kind."""
     names = {row: _builtin_struct_name(row) for row in rows}
-    schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
+    schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), ref_prefix)
     for row, name in names.items():
         if name is None:
             name = _schema_name(row)
-            schemas[_definition_name(name)] = _custom_resource_schema(row, at)
+            schemas[_definition_name(name)] = _custom_resource_schema(row, ref_prefix)
         gvk = {"group": row.group, "version": row.version, "kind": row.kind}
         schemas[_definition_name(name)]["x-kubernetes-group-version-kind"] = [gvk]
     return schemas
@@ -154,14 +158,14 @@ def _builtin_struct_name(row: Kind) -> str | None:
     return struct_name_of(row.api_version, row.kind) if row.schema is None else None
 
 
-def _custom_resource_schema(row: Kind, at: str) -> dict[str, Any]:
+def _custom_resource_schema(row: Kind, ref_prefix: str) -> dict[str, Any]:
     """Return a CRD's schema with the standard apiVersion, kind and metadata fields added."""
     root = {} if row.schema is None else row.schema.root
     head = {"apiVersion": _SCALAR_SCHEMAS["string"], "kind": _SCALAR_SCHEMAS["string"]}
     fields = {
         **(root.get("properties") or {}),
         **head,
-        "metadata": _type_schema("meta/v1/ObjectMeta", at),
+        "metadata": _type_schema("meta/v1/ObjectMeta", ref_prefix),
     }
     return {**(root or _SCALAR_SCHEMAS["any"]), "properties": fields}
 
@@ -175,18 +179,18 @@ def _group_version_path(row: Kind) -> str:
 
 def build_v3_index(rows: Iterable[Kind]) -> dict[str, Any]:
     """Return the ``/openapi/v3`` index of document URLs."""
-    places = dict.fromkeys(_group_version_path(row) for row in rows)
-    return {"paths": {each: {"serverRelativeURL": f"/openapi/v3/{each}"} for each in places}}
+    paths = dict.fromkeys(_group_version_path(row) for row in rows)
+    return {"paths": {each: {"serverRelativeURL": f"/openapi/v3/{each}"} for each in paths}}
 
 
 @lru_cache(maxsize=64)
 def build_v3_document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
     """Return a group version's document (``/openapi/v3/apis/apps/v1``), or None if it is empty."""
-    here = [row for row in rows if _group_version_path(row) == place]
-    if not here:
+    kinds = [row for row in rows if _group_version_path(row) == place]
+    if not kinds:
         return None
-    paths = {path: verbs for row in here for path, verbs in _openapi_paths(row).items()}
-    schemas = _kind_schemas(here, "#/components/schemas/")
+    paths = {path: verbs for row in kinds for path, verbs in _openapi_paths(row).items()}
+    schemas = _kind_schemas(kinds, "#/components/schemas/")
     return {
         "openapi": "3.0.0",
         "info": _OPENAPI_INFO,
@@ -210,8 +214,11 @@ PROTOBUF_V2_MEDIA_TYPE = "application/com.github.proto-openapi.spec.v2.v1.0+prot
 def build_v2_protobuf() -> bytes:
     """Return a protobuf ``/openapi/v2`` with only a version and title. Old kubectl requires one."""
 
-    def said(number: int, content: bytes) -> bytes:
+    def encode_field(number: int, content: bytes) -> bytes:
+        # A length-delimited field (wire type 2) whose length fits in one byte.
         return bytes((number << 3 | 2, len(content))) + content
 
-    info = said(1, _OPENAPI_INFO["title"].encode()) + said(2, _OPENAPI_INFO["version"].encode())
-    return said(1, b"2.0") + said(2, info)
+    info = encode_field(1, _OPENAPI_INFO["title"].encode()) + encode_field(
+        2, _OPENAPI_INFO["version"].encode()
+    )
+    return encode_field(1, b"2.0") + encode_field(2, info)

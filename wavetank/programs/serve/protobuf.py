@@ -67,36 +67,37 @@ def _fields_by_number(name: str) -> Mapping[int, ProtobufField]:
     return by_number
 
 
-def _read_varint(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
     """Read a varint. Return its value and the offset after it."""
     value = shift = 0
-    while at < len(data) and shift < 70:
-        byte = data[at]
-        value, shift, at = value | (byte & 127) << shift, shift + 7, at + 1
+    while offset < len(data) and shift < 70:
+        byte = data[offset]
+        value, shift, offset = value | (byte & 127) << shift, shift + 7, offset + 1
         if byte < 128:
-            return value, at
+            return value, offset
     raise ProtobufDecodeError("invalid protobuf: truncated varint")
 
 
 def _iter_wire_fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
     """Yield (field number, raw value) in wire order."""
-    at = 0
-    while at < len(data):
-        tag, at = _read_varint(data, at)
-        kind = tag & 7
-        if kind == 0:
-            value, at = _read_varint(data, at)
+    offset = 0
+    while offset < len(data):
+        tag, offset = _read_varint(data, offset)
+        wire_type = tag & 7
+        if wire_type == 0:
+            value, offset = _read_varint(data, offset)
             yield tag >> 3, value
             continue
-        size = {1: 8, 5: 4}.get(kind)
-        if kind == 2:
-            size, at = _read_varint(data, at)
-        if size is None or at + size > len(data):
+        # Wire types: 0 is a varint, 1 is 64 bits, 2 is length-delimited, and 5 is 32 bits.
+        size = {1: 8, 5: 4}.get(wire_type)
+        if wire_type == 2:
+            size, offset = _read_varint(data, offset)
+        if size is None or offset + size > len(data):
             raise ProtobufDecodeError(
                 "invalid protobuf: a field extends past the end of its message"
             )
-        yield tag >> 3, data[at : at + size]
-        at += size
+        yield tag >> 3, data[offset : offset + size]
+        offset += size
 
 
 def _as_string(data: int | bytes) -> str:

@@ -31,14 +31,14 @@ MODEL_BY_SESSION_NAME = {"served": "kube", "served-full": "full"}
 class RecordedSession:
     """A recorded session.
 
-    - ``config``, ``model``: its cluster, as arguments for ``serving``.
+    - ``config``, ``model``: its cluster, as the ``config`` and ``model`` arguments of ``serving``.
     - ``faults``: the faults that were injected.
     - ``requests``: the requests that its clients sent.
     - ``fault_client``: the only client that got faults, or "".
     """
 
     config: KubeConfig
-    state: str
+    model: str
     faults: tuple[InjectedFault, ...]
     requests: tuple[Call, ...]
     fault_client: str = ""
@@ -47,20 +47,20 @@ class RecordedSession:
 def read_session(path: Path) -> RecordedSession:
     """Read a recorded session. Raises ``BadInput`` if the trace is not one."""
     trace = read_trace(path)
-    state = MODEL_BY_SESSION_NAME.get(trace.model)
-    if state is None:
+    model = MODEL_BY_SESSION_NAME.get(trace.model)
+    if model is None:
         raise BadInput(
             f"{path}: expected a recorded session, found a trace of the {trace.model} model; "
             "record one with `wavetank serve --record`"
         )
-    config = trace.config.kube if state == "full" else trace.config
+    config = trace.config.kube if model == "full" else trace.config
     try:
         faults: Any = parse_json(trace.made_by.get("faults", "[]"))
         injected = tuple(InjectedFault(**each) for each in faults)
     except (TypeError, ValueError):
         raise BadInput(f"{path}: made_by.faults: expected a list of injected faults") from None
     client = trace.made_by.get("fault_client", "")
-    return RecordedSession(config, state, injected, client_requests_in(trace.actions), client)
+    return RecordedSession(config, model, injected, client_requests_in(trace.actions), client)
 
 
 def client_requests_in(actions: Iterable[Action]) -> tuple[Call, ...]:

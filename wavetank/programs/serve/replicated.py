@@ -42,7 +42,7 @@ class ReplicatedSession(Session):
         faults = FrozenMap({**raft.faults, "crash": MAX_LEADERS})
         raft = evolve(raft, terms=MAX_LEADERS, faults=faults)
         super().__init__(FullConfig(config, raft), **options)
-        self._lost = 0
+        self._leader_crashes = 0
         self.act(ElectFirst(MemberId(1)))
 
     @property
@@ -59,13 +59,15 @@ class ReplicatedSession(Session):
             yield from self.act(call)
             yield from self._awaited()
             return
-        other = next(each for each in self._etcd.group.config.founders().voters if each != leader)
-        self._connect_to(other)
-        last = self._etcd.group.running(other).log.last_index
+        survivor = next(
+            each for each in self._etcd.group.config.founders().voters if each != leader
+        )
+        self._connect_to(survivor)
+        last = self._etcd.group.running(survivor).log.last_index
         yield from self.act(call)
-        self._crash(leader, other, last)
+        self._crash(leader, survivor, last)
         yield from self._awaited()
-        self._elect(other, leader)
+        self._elect(survivor, leader)
 
     def _awaited(self) -> Iterator[Observation]:
         """Step until the client has its response, and yield the observations."""
@@ -96,29 +98,29 @@ class ReplicatedSession(Session):
         leading = (member for member, node in nodes.items() if node and node.role is Role.LEADER)
         return next(leading, None)
 
-    def _connect_to(self, other: MemberId) -> None:
+    def _connect_to(self, survivor: MemberId) -> None:
         """Connect the API servers to a surviving member, where the request will time out."""
         for name in self.plane.servers:
-            self.take(ConnectApiServer(name, other))
+            self.take(ConnectApiServer(name, survivor))
         self.take(Replicate())
 
-    def _crash(self, leader: MemberId, other: MemberId, last: Index) -> None:
+    def _crash(self, leader: MemberId, survivor: MemberId, last: Index) -> None:
         """Crash the leader, alternately before and after it has replicated the request.
 
-        The first crash loses the request. At the second, ``other`` has it in its log, so it still
-        takes effect. ``last`` is the last log index before the request.
+        The first crash loses the request. At the second, ``survivor`` has it in its log, so it
+        still takes effect. ``last`` is the last log index before the request.
         """
-        self._lost += 1
-        if self._lost % 2 == 0:
+        self._leader_crashes += 1
+        if self._leader_crashes % 2 == 0:
             steps = replicate_until_quiescent(self._etcd)
             with suppress(StopIteration):
                 action = next(steps)
-                while self._etcd.group.running(other).log.last_index == last:
+                while self._etcd.group.running(survivor).log.last_index == last:
                     self.act(action)
                     action = steps.send(self._etcd)
         self.act(Crash(leader, "everything"))
 
-    def _elect(self, other: MemberId, lost: MemberId) -> None:
-        """Elect ``other`` and restart the crashed leader."""
-        for action in (TimeOut(other), Replicate(), Restart(lost), Replicate()):
+    def _elect(self, survivor: MemberId, lost: MemberId) -> None:
+        """Elect ``survivor`` and restart the crashed leader."""
+        for action in (TimeOut(survivor), Replicate(), Restart(lost), Replicate()):
             self.take(action)

@@ -61,7 +61,8 @@ class _OpenWatch:
 
     - ``first``: whether no event has been sent yet.
     - ``marked``: the simulated time at which the last event or bookmark was sent.
-    - ``converter``: converts its events with a webhook, or None. ``converting``: that is under way.
+    - ``converter``: converts its events with a webhook, or None.
+    - ``converting``: whether a conversion is under way.
     """
 
     def __init__(self, connection: Connection, stream: WatchStream) -> None:
@@ -74,10 +75,11 @@ class _OpenWatch:
 
 
 class SessionServer:
-    """The HTTP server for a session. The session uses simulated seconds, the server real ones.
+    """The HTTP server for a session, which uses simulated seconds where this uses real ones.
 
-    With a ``tls`` context it serves HTTPS and requires tokens. ``webhook_services`` has the
-    loopback port of each webhook Service. ``allow_hosts`` are further names of the server.
+    ``pace`` says how simulated time advances, and ``fate`` is the fault schedule, if any. With a
+    ``tls`` context it serves HTTPS and requires tokens. ``webhook_services`` has the loopback port
+    of each webhook Service. ``allow_hosts`` are further names of the server.
     """
 
     def __init__(
@@ -95,20 +97,21 @@ class SessionServer:
         self.scheme, self._tls = "http" if tls is None else "https", tls
         self.tokens = TokenIssuer(is_required=tls is not None)
         self._webhooks = WebhookCaller(session, webhook_services or {})
-        self._calling = 0
+        self._active_webhook_calls = 0
         self._conversions: set[asyncio.Task[None]] = set()
         self.session, self.pace = session, pace
         self.faults = None if fate is None else FaultInjector(session, fate, client=fault_client)
         if self.faults is not None:
             session.struck, session.fault_client = self.faults.fate.struck, fault_client
         session.alter = self._alter
-        self._open: dict[str, _OpenWatch] = {}
+        self._open_watches: dict[str, _OpenWatch] = {}
         self._connections: set[Connection] = set()
         self._tasks: list[asyncio.Task[None]] = []
-        self._asked = asyncio.Event()
-        self._last = 0.0
-        self._still = 0
-        self._is_awaited = False
+        self._wake_clock = asyncio.Event()
+        self._last_request_at = 0.0
+        self._idle_seconds = 0
+        self._is_client_polling = False
+        # Since when finished Jobs have been kept, and the timer that releases them.
         self._jobs_held: tuple[float, asyncio.TimerHandle] | None = None
         self._server: asyncio.Server | None = None
 
@@ -118,7 +121,10 @@ class SessionServer:
         self._server = await loop.create_server(
             partial(Connection, self), HOST, port, ssl=self._tls
         )
-        self._tasks = [loop.create_task(self._keep_time()), loop.create_task(self._look_round())]
+        self._tasks = [
+            loop.create_task(self._advance_time()),
+            loop.create_task(self._check_timeouts()),
+        ]
         number: int = self._server.sockets[0].getsockname()[1]
         return number
 
@@ -134,7 +140,7 @@ class SessionServer:
         for connection in tuple(self._connections):
             connection.close()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        while self._calling:  # closing its connection has cancelled the call
+        while self._active_webhook_calls:  # closing its connection has cancelled the call
             await asyncio.sleep(0.001)
 
     # -- Time -------------------------------------------------------------------------------------
@@ -146,7 +152,7 @@ class SessionServer:
             self.faults.mend()
         step()
         if not self._only_heartbeats(before):
-            self._still = 0
+            self._idle_seconds = 0
         self._deliver()
 
     def _hold_jobs(self) -> None:
@@ -163,37 +169,42 @@ class SessionServer:
         """Let the TTL controller delete Jobs again, and run all components until they are idle."""
         if self._jobs_held is not None:
             self._jobs_held[1].cancel()
-            self._jobs_held, self._still = None, 0
+            self._jobs_held, self._idle_seconds = None, 0
             self.session.release_jobs()
-            self._asked.set()
+            self._wake_clock.set()
         self.move(self.session.settle)
 
     def _only_heartbeats(self, revision: int) -> bool:
         events = self.session.plane.store.events_after(revision)
         return all(event.current.value.kind == "Lease" for event in events)
 
-    async def _keep_time(self) -> None:
+    async def _advance_time(self) -> None:
         if self.pace.rate:
-            await self._at_rate()
+            await self._advance_at_rate()
         while self.pace.is_quiet:
-            await self._asked.wait()
+            await self._wake_clock.wait()
             while (
-                remaining := self._last + CLIENT_QUIET_PERIOD_S - monotonic()
-            ) > 0 or self._calling:
-                await asyncio.sleep(CLIENT_QUIET_PERIOD_S if self._calling else remaining)
+                remaining := self._last_request_at + CLIENT_QUIET_PERIOD_S - monotonic()
+            ) > 0 or self._active_webhook_calls:
+                await asyncio.sleep(
+                    CLIENT_QUIET_PERIOD_S if self._active_webhook_calls else remaining
+                )
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
             idle_limit = PENDING_TIMER_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
-            if self._is_awaited:  # a client is polling for a change
-                self._still, self._is_awaited = min(self._still, idle_limit - 1), False
-            if self._still >= idle_limit:
-                self._asked.clear()
+            if self._is_client_polling:  # a client is polling for a change
+                self._idle_seconds, self._is_client_polling = (
+                    min(self._idle_seconds, idle_limit - 1),
+                    False,
+                )
+            if self._idle_seconds >= idle_limit:
+                self._wake_clock.clear()
                 continue
             before = self.session.now
             self.move(self.session.until_due)
-            self._still += self.session.now - before
+            self._idle_seconds += self.session.now - before
             await asyncio.sleep(0)
 
-    async def _at_rate(self) -> None:
+    async def _advance_at_rate(self) -> None:
         start, passed = monotonic(), 0
         while True:
             await asyncio.sleep(max(0.1, 1 / self.pace.rate))
@@ -206,13 +217,13 @@ class SessionServer:
 
     def watches(self, connection: Connection, stream: WatchStream) -> None:
         """Keep a watch open until the client disconnects, it times out or the model ends it."""
-        each = self._open[stream.watch] = _OpenWatch(connection, stream)
-        each.converter = self._webhooks.converter_of(stream.watch)
+        watch = self._open_watches[stream.watch] = _OpenWatch(connection, stream)
+        watch.converter = self._webhooks.converter_of(stream.watch)
         if self.faults is not None:
             self.faults.opened(stream.watch)
         if stream.seconds:
             loop = asyncio.get_running_loop()
-            each.timeout = loop.call_later(stream.seconds, self._time_is_up, each)
+            watch.timeout = loop.call_later(stream.seconds, self._on_watch_timeout, watch)
         self._deliver()
 
     def reads_again(self) -> None:
@@ -221,7 +232,7 @@ class SessionServer:
 
     def _deliver(self) -> None:
         """Send pending events to every open watch, skipping clients that are not reading."""
-        for name, watch in tuple(self._open.items()):
+        for name, watch in tuple(self._open_watches.items()):
             if watch.connection.is_held or watch.converting:
                 continue
             fault_type = self._watch_fault(watch)
@@ -233,60 +244,60 @@ class SessionServer:
             ends = fault_type == "dropped" or self.session.is_over(name)
             if events and watch.converter is not None:
                 watch.converting = True
-                task = asyncio.create_task(self._tell_converted(watch, events, ends))
+                task = asyncio.create_task(self._send_converted_events(watch, events, ends))
                 self._conversions.add(task)
                 task.add_done_callback(self._conversions.discard)
                 continue
             if events:
-                self._tell(watch, events)
+                self._send_events(watch, events)
             if ends:
                 self._end(watch)
 
-    async def _tell_converted(
-        self, each: _OpenWatch, events: Sequence[WatchEvent], ends: bool
+    async def _send_converted_events(
+        self, watch: _OpenWatch, events: Sequence[WatchEvent], ends: bool
     ) -> None:
         """Send events once the conversion webhook has responded. Later ones wait until then."""
-        assert each.converter is not None
-        converted = await each.converter.convert(events)
-        each.converting = False
-        if self._open.get(each.stream.watch) is each:
-            self._tell(each, converted)
+        assert watch.converter is not None
+        converted = await watch.converter.convert(events)
+        watch.converting = False
+        if self._open_watches.get(watch.stream.watch) is watch:
+            self._send_events(watch, converted)
             if ends or converted[-1].type == "ERROR":
-                self._end(each)
+                self._end(watch)
             self._deliver()
 
-    def _watch_fault(self, each: _OpenWatch) -> str | None:
+    def _watch_fault(self, watch: _OpenWatch) -> str | None:
         """Return the fault for a watch's pending events: "" for none, None if they are delayed."""
-        name = each.stream.watch
+        name = watch.stream.watch
         if self.faults is None or not self.session.has_events(name):
             return ""
         return self.faults.of_events(name)
 
-    def _tell(self, each: _OpenWatch, events: Sequence[WatchEvent]) -> None:
+    def _send_events(self, each: _OpenWatch, events: Sequence[WatchEvent]) -> None:
         each.connection.tell(encode_watch_events(self.session, each.stream, events, each.first))
         each.first, each.marked = False, self.session.now
 
-    def _time_is_up(self, each: _OpenWatch) -> None:
+    def _on_watch_timeout(self, watch: _OpenWatch) -> None:
         """End a watch that has timed out, with a final bookmark if the client accepts them."""
-        if self._open.get(each.stream.watch) is each:
-            last = () if each.converting else self.session.bookmark(each.stream.watch)
+        if self._open_watches.get(watch.stream.watch) is watch:
+            last = () if watch.converting else self.session.bookmark(watch.stream.watch)
             if last:
-                self._tell(each, last)
-            self._end(each)
+                self._send_events(watch, last)
+            self._end(watch)
 
     def _end(self, each: _OpenWatch) -> None:
         """End a watch and release its name."""
         name = each.stream.watch
         if each.timeout is not None:
             each.timeout.cancel()
-        if self._open.get(name) is each:
-            del self._open[name]
+        if self._open_watches.get(name) is each:
+            del self._open_watches[name]
             self.session.hang_up(name)
         each.connection.finish()
 
     def end_watches(self) -> None:
         """End every watch without sending further events."""
-        for each in tuple(self._open.values()):
+        for each in tuple(self._open_watches.values()):
             self._end(each)
 
     # -- Connections ------------------------------------------------------------------------------
@@ -301,11 +312,11 @@ class SessionServer:
     def left(self, connection: Connection) -> None:
         """Unregister a closed connection and end its watch."""
         self._connections.discard(connection)
-        each = connection.stream and self._open.get(connection.stream.watch)
-        if each and each.connection is connection:
-            self._end(each)
+        watch = connection.stream and self._open_watches.get(connection.stream.watch)
+        if watch and watch.connection is connection:
+            self._end(watch)
 
-    async def _look_round(self) -> None:
+    async def _check_timeouts(self) -> None:
         """Periodically close connections that are idle or too slow."""
         while True:
             await asyncio.sleep(TIMEOUT_CHECK_INTERVAL_S)
@@ -337,7 +348,7 @@ class SessionServer:
         """Call one webhook after the other, until the request can be handled."""
         replies: tuple[WebhookReply, ...] = ()
         answer: ResponseOrStream | PendingWebhookCall = first
-        self._calling += 1
+        self._active_webhook_calls += 1
         try:
             while isinstance(answer, PendingWebhookCall):
                 if has_exceeded_retries(answer, replies):
@@ -346,7 +357,7 @@ class SessionServer:
                 replies += tuple(await self._webhooks.make(answer))
                 answer = self._handle(request, replies)
         finally:
-            self._calling -= 1
+            self._active_webhook_calls -= 1
         assert isinstance(answer, ServerResponse)
         return with_webhook_output(answer, replies)
 
@@ -375,11 +386,11 @@ class SessionServer:
 
     def follow_up(self, request: IncomingRequest) -> None:
         """After a request, run the controllers, deliver watch events and wake the clock."""
-        self._last = monotonic()
+        self._last_request_at = monotonic()
         if request.method in ("GET", "HEAD"):
-            self._is_awaited = True
+            self._is_client_polling = True
         elif self.pace.works:
-            self._still = 0
+            self._idle_seconds = 0
             if self.session.has_created_expiring_job:
                 self._hold_jobs()
             if self.faults is not None:
@@ -388,4 +399,4 @@ class SessionServer:
         else:
             self._deliver()
             self.session.compact()
-        self._asked.set()
+        self._wake_clock.set()

@@ -88,7 +88,7 @@ def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
 
 
 def affected_processes(plane: ControlPlane, announced: int) -> Iterable[ProcessName]:
-    """Return the processes that may have work, given that all were idle at revision ``announced``.
+    """Return the processes that may have work, if all were idle at revision ``announced``.
 
     Only API writes may have happened since then. A negative ``announced`` means that anything may
     have changed.
@@ -196,12 +196,12 @@ class Session:
         self.struck: Sequence[InjectedFault] = ()
         self.fault_client = ""
         self.earlier: ActionLog | None = None
-        self._announced = -1
-        self._past: deque[tuple[int, int]] = deque()
+        self._idle_revision = -1
+        self._revision_history: deque[tuple[int, int]] = deque()
         self._holds_jobs = False
         is_complete = self.plane.config.complete
         self._on_demand = OnDemandWriter(self.plane, self._system_call) if is_complete else None
-        self._spare = tuple(self.plane.servers)[self.plane.config.api_servers :]
+        self._spare_servers = tuple(self.plane.servers)[self.plane.config.api_servers :]
 
     @property
     def plane(self) -> ControlPlane:
@@ -255,7 +255,7 @@ class Session:
 
     def release_jobs(self) -> None:
         """Resume the controller that deletes finished Jobs."""
-        self._holds_jobs, self._announced = False, -1
+        self._holds_jobs, self._idle_revision = False, -1
 
     def definitions(self) -> tuple[CustomResourceDefinition, ...]:
         """Return the CustomResourceDefinitions that currently exist."""
@@ -266,20 +266,20 @@ class Session:
         if self._on_demand is not None:
             self._on_demand.prepare(call)
         call = self.alter(call)
-        if call.server in self._spare:
-            self._follow_late(call.server)
+        if call.server in self._spare_servers:
+            self._advance_lagging_server(call.server)
         self.seen = tuple(self.answered(call))
         if call.method != "GET":
             self.catch_up(
                 CLIENTS_PROCESS
             )  # the API server follows etcd even when nothing else runs
-        for seen in self.seen:
-            if isinstance(seen, Responded):
+        for observation in self.seen:
+            if isinstance(observation, Responded):
                 if self._on_demand is None or call.method == "GET":
-                    return seen.response
-                return self._on_demand.with_notices(seen.response, self.seen)
-            if isinstance(seen, WatchOpened):
-                return seen.watch
+                    return observation.response
+                return self._on_demand.with_notices(observation.response, self.seen)
+            if isinstance(observation, WatchOpened):
+                return observation.watch
         return failure_response(500, "internal error in the simulated API server", "InternalError")
 
     def _system_call(self, call: Call) -> int:
@@ -304,8 +304,10 @@ class Session:
         """Deliver and return a watch's pending events. With ``twice``, each is duplicated."""
         if not self.has_events(watch):
             return ()
-        seen = self.act(Deliver(watch, twice))
-        return next((each.events for each in seen if isinstance(each, WatchEventsDelivered)), ())
+        observations = self.act(Deliver(watch, twice))
+        return next(
+            (each.events for each in observations if isinstance(each, WatchEventsDelivered)), ()
+        )
 
     def bookmark(self, watch: str) -> tuple[WatchEvent, ...]:
         """Return a bookmark event for the watch, or nothing if it cannot be sent one."""
@@ -326,7 +328,7 @@ class Session:
 
     def settle(self) -> None:
         """Run all components until they are idle, without advancing time."""
-        idle_at = self._announced
+        idle_at = self._idle_revision
         for _ in range(MAX_SETTLE_ROUNDS):
             plane = self.plane
             revision = plane.store.revision
@@ -342,7 +344,7 @@ class Session:
             if self._on_demand is not None and self.plane.store.revision == revision:
                 self._on_demand.follow_up(self.plane)
             if self.plane.store.revision == revision and self.plane.machines is plane.machines:
-                self._announced = revision
+                self._idle_revision = revision
                 break
             idle_at = revision
         self.compact()
@@ -358,14 +360,14 @@ class Session:
         for node, machine in self._machines.items():
             if machine is not before.get(node) or node in self._unprobed:
                 self._unprobed.discard(node)
-                for box in machine.pods.values():
-                    self.take(StopContainer(box.key))
-                    self.take(FinishContainer(box.key))
-                    pod = self.plane.object("Pod", box.key)
-                    if pod is not None and is_in_initial_delay(pod, box, self.now):
+                for sandbox in machine.pods.values():
+                    self.take(StopContainer(sandbox.key))
+                    self.take(FinishContainer(sandbox.key))
+                    pod = self.plane.object("Pod", sandbox.key)
+                    if pod is not None and is_in_initial_delay(pod, sandbox, self.now):
                         self._unprobed.add(node)
                     else:
-                        self.take(BecomeReady(box.key))
+                        self.take(BecomeReady(sandbox.key))
 
     def catch_up(self, process: ProcessName) -> None:
         """Run a process until it is idle, with its API server up to date."""
@@ -398,9 +400,9 @@ class Session:
                 loaded_extensions() if has_user_extensions(run.model.name) else ()
             ),
         )
-        return self._signed(trace)
+        return self._redact_and_add_faults(trace)
 
-    def _signed(self, trace: Trace) -> Trace:
+    def _redact_and_add_faults(self, trace: Trace) -> Trace:
         """Remove Secret values, and add the injected faults so that clients can be rerun."""
         trace = redact_trace(trace)
         if not self.struck:
@@ -411,29 +413,29 @@ class Session:
 
     def take(self, action: Action) -> None:
         """Perform an action if it is enabled."""
-        row = self.run.model.rule_of(action)
-        if row is not None and row.why_not(self.run.state, action) is None:
-            self._step(row, action)
+        rule = self.run.model.rule_of(action)
+        if rule is not None and rule.why_not(self.run.state, action) is None:
+            self._step(rule, action)
 
     def act(self, action: Action) -> tuple[Observation, ...]:
         """Perform an action and return its observations. Raises ``NotEnabled`` if it is
         disabled.
         """
-        row = self.run.model.rule_of(action)
+        rule = self.run.model.rule_of(action)
         reason = self.run.model.why_not(self.run.state, action)
-        if row is None or reason is not None:
+        if rule is None or reason is not None:
             raise NotEnabled(action, reason or "no such action")
-        return self._step(row, action)
+        return self._step(rule, action)
 
     def _step(self, row: Row[Any], action: Action) -> tuple[Observation, ...]:
         run = self.run
         moment, revision = self.now, self.plane.store.revision
         if type(action) not in API_ONLY_ACTIONS:
-            self._announced = -1
+            self._idle_revision = -1
         run.seen = ()
         if run.take(row, action) or run.cuts:
             for each in (*run.cuts, run):  # only the run itself has the finding for an exception
-                self._keep(each)
+                self._report_new_violations(each)
             run.cuts = []
             run.set_outcome((), run.recovery)
         if (
@@ -442,22 +444,22 @@ class Session:
             and self.earlier.add(run.actions)
         ):
             run.roll_back(run.state, run.readings, 0)
-        seen = run.seen
+        observations = run.seen
         if self._on_demand is not None:
-            self._on_demand.observe(seen, self.plane)
-        if self._spare and self.now > moment:
-            self._past.append((moment, revision))
+            self._on_demand.observe(observations, self.plane)
+        if self._spare_servers and self.now > moment:
+            self._revision_history.append((moment, revision))
             for server in {each.server for each in open_client_watches(self.plane).values()} - {""}:
-                self._follow_late(server)
-        return seen
+                self._advance_lagging_server(server)
+        return observations
 
-    def _follow_late(self, server: str) -> None:
+    def _advance_lagging_server(self, server: str) -> None:
         """Advance a spare API server's cache to etcd's state as of its lag.
 
         This is done lazily, on a request to the server or a watch on it, since the lag is not
         observable otherwise.
         """
-        lag, past = SPARE_SERVER_LAGS[self._spare.index(server)], self._past
+        lag, past = SPARE_SERVER_LAGS[self._spare_servers.index(server)], self._revision_history
         while len(past) > 1 and past[1][0] <= self.now - max(SPARE_SERVER_LAGS):
             past.popleft()
         visible = [revision for moment, revision in past if moment <= self.now - lag]
@@ -471,29 +473,31 @@ class Session:
 
         The recovery phase runs on a copy, so the session's state does not change.
         """
-        resting = Run.resume(self.run)
-        if resting.settle():
-            self._keep(resting)
+        recovery_run = Run.resume(self.run)
+        if recovery_run.settle():
+            self._report_new_violations(recovery_run)
 
-    def _keep(self, run: Run[ControlPlane]) -> None:
+    def _report_new_violations(self, run: Run[ControlPlane]) -> None:
         """Save and report each of a run's violations, once per invariant."""
         for finding in run.findings:
             if all(each.trace.invariant != finding.invariant.name for each in self.broken):
                 self._report(run, finding)
 
     def _report(self, run: Run[ControlPlane], finding: Finding) -> None:
-        alone = Run.resume(run)
-        alone.prepend(self.earlier or ())
-        alone.set_outcome((finding,), run.recovery)
-        trace = build_trace(alone, None, "serve", None, digested=False)  # clients are waiting
-        trace = self._signed(trace)
+        single_finding = Run.resume(run)
+        single_finding.prepend(self.earlier or ())
+        single_finding.set_outcome((finding,), run.recovery)
+        trace = build_trace(
+            single_finding, None, "serve", None, digested=False
+        )  # clients are waiting
+        trace = self._redact_and_add_faults(trace)
         evidence = "; ".join(trace.evidence)
         message = f"{trace.invariant} is violated: {evidence}"
         if run.recovery is not None:
             message = f"{trace.invariant} is not satisfied after the recovery phase: {evidence}"
-        broken = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
-        self.broken.append(broken)
-        self._on_broken(broken)
+        violation = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
+        self.broken.append(violation)
+        self._on_broken(violation)
 
 
 API_ONLY_ACTIONS = (Call, Deliver, Bookmark, HangUp, CatchUp)

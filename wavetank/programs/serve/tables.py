@@ -51,8 +51,8 @@ def to_table(
     kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
     rows = []
     for each in items:
-        kept = convert_to_storage_version({"kind": kind, "apiVersion": version, **each}, version)
-        row: JsonObject = {"cells": [column.cell(kept, now) for column in columns]}
+        stored = convert_to_storage_version({"kind": kind, "apiVersion": version, **each}, version)
+        row: JsonObject = {"cells": [column.cell(stored, now) for column in columns]}
         if include == "Object":
             row["object"] = {"kind": kind, "apiVersion": version, **each}
         elif include != "None":

@@ -52,8 +52,8 @@ def describe_unenforced_features(
 
     ``before`` is the object that it replaces, or None. ``rules`` is the CEL evaluator.
     """
-    for what, why in _unenforced_features(obj, before, rules):
-        yield f"{what} is stored but not enforced: {why}"
+    for feature, why in _unenforced_features(obj, before, rules):
+        yield f"{feature} is stored but not enforced: {why}"
 
 
 def _unenforced_features(

@@ -1,9 +1,9 @@
 """Calls the real webhooks that a request needs, before the request becomes an action.
 
-A trial finds the next call (``model/apiserver/admission/recorded_replies.py``). While the webhook
-works, the server handles other requests. The request takes effect once a trial needs no further
-call, and its action carries the responses. Watch events are converted on their way out, and not
-recorded.
+A trial, which runs the request and discards the result, finds the next call
+(``model/apiserver/admission/recorded_replies.py``). While the webhook works, the server handles
+other requests. The request takes effect once a trial needs no further call, and its action carries
+the responses. Watch events are converted on their way out, and not recorded.
 """
 
 from __future__ import annotations
@@ -66,23 +66,25 @@ class WebhookCaller:
 
     def attach(self, call: Call) -> Call:
         """Return the request with its webhooks' responses. Raises :class:`WebhookPending`."""
-        is_converted = self._converting(call.path) is not None
+        is_converted = self._crd_with_conversion(call.path) is not None
         if not is_converted and (call.method == "GET" or not self._may_be_admitted(call.path)):
             return call
         answered, run = evolve(call, webhooks=self.replies), self._session.run
         if not is_watch(call.request):
-            for seen in run.model.step(run.state, evolve(answered, fault=WEBHOOK_TRIAL)).observed:
-                if isinstance(seen, WebhookNeeded):
-                    raise WebhookPending(seen.callout)
+            for observation in run.model.step(
+                run.state, evolve(answered, fault=WEBHOOK_TRIAL)
+            ).observed:
+                if isinstance(observation, WebhookNeeded):
+                    raise WebhookPending(observation.callout)
         return answered if is_converted or self.replies else call
 
-    def _cached(self) -> Mapping[str, Mapping[str, Any]]:
+    def _cached_objects(self) -> Mapping[str, Mapping[str, Any]]:
         cache = self._session.plane.cache_for(CLIENTS_PROCESS)
         return {} if cache is None else cache.objects
 
     def _may_be_admitted(self, target: str) -> bool:
         """Return False if no webhook has a rule for the resource, which saves a trial run."""
-        cached = self._cached()
+        cached = self._cached_objects()
         plurals = {
             resource.partition("/")[0]
             for kind in _WEBHOOK_CONFIGURATION_KINDS
@@ -94,13 +96,17 @@ class WebhookCaller:
         parts = unquote(target.partition("?")[0]).split("/")
         return not plurals.isdisjoint(("*", *parts, *(["pods"] if "bindings" in parts else [])))
 
-    def _converting(self, target: str) -> CustomResourceDefinition | None:
+    def _crd_with_conversion(self, target: str) -> CustomResourceDefinition | None:
         """Return the CRD of the kind at this path, if it has a real conversion webhook."""
-        definitions = target.startswith("/apis") and self._cached().get(
+        definitions = target.startswith("/apis") and self._cached_objects().get(
             CustomResourceDefinition.kind
         )
-        place = parse_api_path(target.partition("?")[0]) if definitions else None
-        found = definitions.get(f"{place.plural}.{place.group}") if definitions and place else None
+        api_path = parse_api_path(target.partition("?")[0]) if definitions else None
+        found = (
+            definitions.get(f"{api_path.plural}.{api_path.group}")
+            if definitions and api_path
+            else None
+        )
         return found.obj if found is not None and has_real_conversion_webhook(found.obj) else None
 
     async def make(self, callout: PendingWebhookCall) -> list[WebhookReply]:
@@ -114,14 +120,14 @@ class WebhookCaller:
     def converter_of(self, watch: str) -> WatchEventConverter | None:
         """Return the converter for the events of a new watch, or None if it needs none."""
         opened = open_client_watches(self._session.plane)[watch]
-        definition = self._converting(opened.request.path)
+        definition = self._crd_with_conversion(opened.request.path)
         if definition is None:
             return None
         return WatchEventConverter(self, definition, opened.watch.route.row.version)
 
     def current(self, definition: CustomResourceDefinition) -> CustomResourceDefinition:
         """Return the latest version of a CRD, whose webhook may have a new address or CA."""
-        found = self._cached().get(definition.kind, {}).get(definition.metadata.name)
+        found = self._cached_objects().get(definition.kind, {}).get(definition.metadata.name)
         return (
             found.obj
             if found is not None and has_real_conversion_webhook(found.obj)
@@ -142,22 +148,24 @@ class WatchEventConverter:
         """Return the converted events. If the webhook fails, the last one is an ``ERROR``."""
         row = self._row
         objects = {
-            place: thaw(each.object)
-            for place, each in enumerate(events)
+            index: thaw(each.object)
+            for index, each in enumerate(events)
             if each.type not in ("ERROR", "BOOKMARK")
         }
-        others = {n: obj for n, obj in objects.items() if obj["apiVersion"] != row.api_version}
-        if others:
-            definition, calls = self._caller.current(self._definition), [("", 0)] * len(others)
-            callout = build_conversion_call(definition, row, list(others.values()), calls)
+        unconverted = {n: obj for n, obj in objects.items() if obj["apiVersion"] != row.api_version}
+        if unconverted:
+            definition, calls = self._caller.current(self._definition), [("", 0)] * len(unconverted)
+            callout = build_conversion_call(definition, row, list(unconverted.values()), calls)
             replies = await self._caller.make(callout)
-            for (place, obj), reply in zip(others.items(), replies, strict=True):
+            for (index, obj), reply in zip(unconverted.items(), replies, strict=True):
                 if reply.failure:
-                    what = f"conversion webhook for {obj['apiVersion']}, Kind={row.kind} failed"
+                    message = f"conversion webhook for {obj['apiVersion']}, Kind={row.kind} failed"
                     return [
-                        WatchEvent("ERROR", failure_response(500, f"{what}: {reply.failure}").body)
+                        WatchEvent(
+                            "ERROR", failure_response(500, f"{message}: {reply.failure}").body
+                        )
                     ]
-                objects[place] = with_original_metadata(obj, parse_json_object(reply.body) or {})
+                objects[index] = with_original_metadata(obj, parse_json_object(reply.body) or {})
         assert row.schema is not None
         return [
             WatchEvent(each.type, freeze(prepare_for_response(objects[n], row.schema)))

@@ -69,11 +69,11 @@ class RequestParser:
                         message = f"Request entity too large: limit is {MAX_BODY_BYTES}"
                         raise BadRequestError(error_response(413, message, "RequestEntityTooLarge"))
                 case h11.EndOfMessage():
-                    return self._whole()
+                    return self._finish_request()
                 case _:  # more data is needed, or the stream has ended
                     return None
 
-    def _whole(self) -> IncomingRequest:
+    def _finish_request(self) -> IncomingRequest:
         """Return the completed request, keeping any trailing bytes for the next one."""
         head, body = self._head, bytes(self._body)
         assert head is not None

@@ -88,12 +88,12 @@ def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Itera
         owner, sandbox = controller_of(pod), sandboxes.pop(pod.metadata.uid, None)
         is_deleting = pod.metadata.deletion_timestamp is not None
         phase = "Terminating" if is_deleting else pod.status.phase
-        notes, real = [], describe_actual_pod_state(plane, pod)
+        notes, actual_state = [], describe_actual_pod_state(plane, pod)
         if phase == "Running":
             notes.append("ready" if pod.status.ready else "not ready")
         if sandbox is not None and (sandbox.state == "running") != (phase == "Running"):
             notes.append(f"containers {sandbox.state}")
-        elif sandbox is None and phase == "Running" and not real:
+        elif sandbox is None and phase == "Running" and not actual_state:
             notes.append("no containers")
         notes.extend(short_image(each.image) for each in pod.spec.containers[:1])
         yield {
@@ -102,7 +102,7 @@ def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Itera
             "phase": phase,
             "note": ", ".join(notes),
             **({"unready": True} if phase == "Running" and not pod.status.ready else {}),
-            **({"real": real} if real else {}),
+            **({"real": actual_state} if actual_state else {}),
             "owner": f"{owner.kind} {owner.name}" if owner else "no owner",
         }
     for sandbox in sandboxes.values():
@@ -121,8 +121,12 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
     found = {}
     for name, server in plane.servers.items():
         if server.cache is not None and (stale := list(stale_watch_cache_objects(plane, name))):
-            gap = plane.store.revision - server.cache.revision
-            lag = f"{format_count(gap, 'revision')} behind" if gap > 0 else "differs from etcd"
+            revisions_behind = plane.store.revision - server.cache.revision
+            lag = (
+                f"{format_count(revisions_behind, 'revision')} behind"
+                if revisions_behind > 0
+                else "differs from etcd"
+            )
             found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
     for process in plane.names:
         if (
@@ -132,13 +136,13 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
         ):
             continue
         streams = watched_streams(plane, process)
-        gap = plane.store.revision - min(
+        revisions_behind = plane.store.revision - min(
             _last_synced_revision(plane, process, each) for each in streams
         )
         if not all(plane.is_watching(process, stream) for stream in streams):
             lag = "watch closed"
-        elif gap > 0:
-            lag = f"{format_count(gap, 'revision')} behind"
+        elif revisions_behind > 0:
+            lag = f"{format_count(revisions_behind, 'revision')} behind"
         else:
             lag = "differs from etcd"
         found[str(process)] = _cache_row(process_lane(process).identity, lag, stale)

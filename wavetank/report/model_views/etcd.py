@@ -78,13 +78,13 @@ def _format_value(value: Any) -> str:
 def _client_card(state: EtcdState, name: str) -> Card:
     client = state.clients[name]
     facts = [Fact("pending requests", ", ".join(client.calls) or "none", minor=True)]
-    for watch_id, known in client.watches.items():
-        facts.append(Fact("last seen revision", str(known.seen)))
+    for watch_id, client_watch in client.watches.items():
+        facts.append(Fact("last seen revision", str(client_watch.seen)))
         found = state.watch_of(name, watch_id)
         if found is not None:
             watch = found[1]
-            about = f" for {watch.key}" if watch.key else ""
-            facts.append(Fact("watches", f"server {known.server}{about}"))
+            key_suffix = f" for {watch.key}" if watch.key else ""
+            facts.append(Fact("watches", f"server {client_watch.server}{key_suffix}"))
             if watch.stream:
                 facts.append(
                     Fact(
@@ -107,11 +107,11 @@ def _format_watch_response(
 def etcd_arrow(state: EtcdState, action: Action) -> Arrow | None:
     """Return the arrow for the request, watch response or Raft message that the action carries."""
     if isinstance(action, Ask | OpenWatch):
-        words = action.kind().replace("_", " ")
+        label = action.kind().replace("_", " ")
         if isinstance(action, AskKey):
-            words = f"{words} {action.key}"
+            label = f"{label} {action.key}"
         server = member_lane(action.server)
-        return Arrow(client_lane(action.client).identity, server.identity, words, words)
+        return Arrow(client_lane(action.client).identity, server.identity, label, label)
     if isinstance(action, ReceiveWatch):
         server = member_lane(state.clients[action.client].watches[action.watch].server)
         client = client_lane(action.client)
@@ -127,8 +127,8 @@ def etcd_in_flight_arrows(state: EtcdState) -> Iterable[Arrow]:
 def etcd_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the lane IDs of the client and the member involved in the action."""
     client = getattr(action, "client", None)
-    asking = (client_lane(client).identity,) if isinstance(client, str) else ()
-    return (*asking, *raft_actor_lanes(action))
+    client_lanes = (client_lane(client).identity,) if isinstance(client, str) else ()
+    return (*client_lanes, *raft_actor_lanes(action))
 
 
 SCENE = Scene(

@@ -53,20 +53,20 @@ class EtcdEventBuilder:
         self, state: EtcdState, action: Action, done: Transition[EtcdState]
     ) -> Iterator[Event]:
         """Yield the events of one small step."""
-        if (moved := raft_arrow(state.group, action)) is not None:
+        if (arrow := raft_arrow(state.group, action)) is not None:
             flows = _call_ids_in_message(state.group, action)
-            yield evolve(moved, flows=flows, minor=moved.fate is Fate.DELIVERED)
+            yield evolve(arrow, flows=flows, minor=arrow.fate is Fate.DELIVERED)
         invoked = {each.request.id for each in done.observed if isinstance(each, Invoked)}
         for observation in done.observed:
             if isinstance(observation, GaveUp) and observation.request.id in invoked:
                 continue  # an operator never waits
-            if (event := self._of_observation(state, observation)) is not None:
+            if (event := self._event_for_observation(state, observation)) is not None:
                 yield event
         for note, entries in discarded_entry_warnings(state.group, done.state.group):
             yield evolve(note, flows=_call_ids_in_entries(entries))
 
-    def _of_observation(self, state: EtcdState, seen: Observation) -> Event | None:
-        match seen:
+    def _event_for_observation(self, state: EtcdState, observation: Observation) -> Event | None:
+        match observation:
             case Invoked(call, server):
                 return Arrow(
                     self.client_lane(call.client).identity,
@@ -91,36 +91,51 @@ class EtcdEventBuilder:
                 )
             case WatchOpened():
                 return Arrow(
-                    self.client_lane(seen.client).identity,
-                    member_lane(seen.server).identity,
-                    f"watch {seen.prefix or 'all keys'} after revision {seen.after}",
+                    self.client_lane(observation.client).identity,
+                    member_lane(observation.server).identity,
+                    f"watch {observation.prefix or 'all keys'} after revision {observation.after}",
                     traffic=MessageKind.REQUEST,
                 )
             case Watched() | ProgressSeen() | WatchCancelled():
-                return self._watch_response(state, seen)
+                return self._watch_response(state, observation)
             case Executed():
                 text = (
-                    f"applies {seen.request.id} at index {seen.index}: "
-                    f"revision {seen.store.revision}"
+                    f"applies {observation.request.id} at index {observation.index}: "
+                    f"revision {observation.store.revision}"
                 )
-                return Note(observed_member_lane(seen), text, flows=(seen.request.id,), minor=True)
+                return Note(
+                    observed_member_lane(observation),
+                    text,
+                    flows=(observation.request.id,),
+                    minor=True,
+                )
             case Committed():
-                flows = _call_ids_in_entries(seen.entries)
-                return Note(observed_member_lane(seen), seen.sentence(), flows=flows, minor=True)
-        return observation_note(seen)
+                flows = _call_ids_in_entries(observation.entries)
+                return Note(
+                    observed_member_lane(observation),
+                    observation.sentence(),
+                    flows=flows,
+                    minor=True,
+                )
+        return observation_note(observation)
 
     def _watch_response(
-        self, state: EtcdState, seen: Watched | ProgressSeen | WatchCancelled
+        self, state: EtcdState, observation: Watched | ProgressSeen | WatchCancelled
     ) -> Event:
         fate = Fate.DELIVERED
-        if isinstance(seen, Watched):
-            text = ", ".join(f"{e.kind} {e.key} at revision {e.revision}" for e in seen.events)
-        elif isinstance(seen, ProgressSeen):
-            text = f"progress notification: revision {seen.revision}"
+        if isinstance(observation, Watched):
+            text = ", ".join(
+                f"{e.kind} {e.key} at revision {e.revision}" for e in observation.events
+            )
+        elif isinstance(observation, ProgressSeen):
+            text = f"progress notification: revision {observation.revision}"
         else:
-            text, fate = f"watch cancelled: compacted at {seen.compact_revision}", Fate.REJECTED
-        client = self.client_lane(seen.client).identity
-        watch = state.client(seen.client).watches.get(seen.watch)
+            text, fate = (
+                f"watch cancelled: compacted at {observation.compact_revision}",
+                Fate.REJECTED,
+            )
+        client = self.client_lane(observation.client).identity
+        watch = state.client(observation.client).watches.get(observation.watch)
         if watch is None:
             return Note(client, text)
         return Arrow(

@@ -42,8 +42,8 @@ from wavetank.report.model_views.raft import LOG_ENTRY_LEGEND, member_lane, raft
 def full_cards(state: FullState) -> tuple[Card, ...]:
     """Return the control plane's cards, then etcd's. etcd's clients appear only in the former."""
     clients = {client_lane(name) for name in state.etcd.clients}
-    below = (card for card in etcd_cards(state.etcd) if card.lane not in clients)
-    return (*kube_cards(state.plane), *below)
+    storage_cards = (card for card in etcd_cards(state.etcd) if card.lane not in clients)
+    return (*kube_cards(state.plane), *storage_cards)
 
 
 def full_arrow(state: FullState, action: Action) -> Arrow | None:
@@ -82,6 +82,7 @@ def describe_etcd_request(request: Request) -> str:
     """Describe an etcd request: ``writes Pod default/web-1 (create)``."""
     if not isinstance(request, Txn):
         return _describe_operation(request, ())
+    # A comparison with revision 0 tests that the key does not exist.
     absent = {c.key for c in request.compares if c.target.endswith("_revision") and not c.value}
     return ", ".join(_describe_operation(operation, absent) for operation in request.success)
 
@@ -132,26 +133,30 @@ def full_events(
     model_state: FullState, action: Action, done: Transition[FullState]
 ) -> Iterator[Event]:
     """Yield the events of the control plane and of etcd, linked so that a write can be followed."""
-    below = tuple(o for o in done.observed if type(o).__module__.startswith(_ETCD_AND_RAFT_MODULES))
-    above = tuple(
+    etcd_observed = tuple(
+        o for o in done.observed if type(o).__module__.startswith(_ETCD_AND_RAFT_MODULES)
+    )
+    kube_observed = tuple(
         o for o in done.observed if not type(o).__module__.startswith(_ETCD_AND_RAFT_MODULES)
     )
     plane = done.state.plane
-    applied = next((each for each in below if isinstance(each, Executed)), None)
+    applied = next((each for each in etcd_observed if isinstance(each, Executed)), None)
     writer = "" if applied is None else member_lane(applied.server).identity
-    kube = list(kube_events(model_state.plane, action, Transition(plane, above), writer))
+    kube = list(kube_events(model_state.plane, action, Transition(plane, kube_observed), writer))
     requests = [e for e in kube if isinstance(e, Arrow) and e.traffic is MessageKind.REQUEST]
     yield from requests
-    handled = {
+    requests_by_call = {
         handling.call: (process, handling.request)
         for state in (model_state.plane, plane)
         for server in state.servers.values()
         for (process, _), handling in server.handling.items()
     }
     etcd = []
-    for event in _ETCD_EVENTS.of_step(model_state.etcd, action, Transition(done.state.etcd, below)):
-        if event.flows and event.flows[0] in handled:
-            process, request = handled[event.flows[0]]
+    for event in _ETCD_EVENTS.of_step(
+        model_state.etcd, action, Transition(done.state.etcd, etcd_observed)
+    ):
+        if event.flows and event.flows[0] in requests_by_call:
+            process, request = requests_by_call[event.flows[0]]
             event = evolve(event, about=request_object_names(request))
             if isinstance(event, Arrow) and event.traffic is MessageKind.REQUEST:
                 event = evolve(event, flows=(request_flow_id(process, request), *event.flows))

@@ -61,8 +61,8 @@ def _server_card(plane: ControlPlane, name: str) -> Card:
     if cache is None:
         return Card(lane, (Fact("process", "down"), clients), Standing.DOWN)
     behind = f", etcd is at {plane.store.revision}" if plane.is_behind(name) else ""
-    seen = Fact("watch cache", f"revision {cache.revision}{behind}", minor=True)
-    return Card(lane, (seen, clients))
+    cache_fact = Fact("watch cache", f"revision {cache.revision}{behind}", minor=True)
+    return Card(lane, (cache_fact, clients))
 
 
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
@@ -106,19 +106,19 @@ def _watch_arrow(
     lane = process_lane(name)
     change = plane.next_change(name, stream)
     if isinstance(action, Relist):
-        message, word, fate = f"list {stream}", "list", Fate.DELIVERED
+        message, label, fate = f"list {stream}", "list", Fate.DELIVERED
     elif isinstance(action, OfWatch):
-        message, word, fate = f"{stream} watch closed", "closed", Fate.LOST
+        message, label, fate = f"{stream} watch closed", "closed", Fate.LOST
     elif change is None:
-        message, word, fate = stream, stream, Fate.DELIVERED
+        message, label, fate = stream, stream, Fate.DELIVERED
     else:
-        word = "deleted" if change.deleted else "event"
+        label = "deleted" if change.deleted else "event"
         verb = "deleted" if change.deleted else "changed"
         message = (
             f"{change.obj.kind} {change.key} {verb} at resourceVersion {change.resource_version}"
         )
         fate = Fate.DELIVERED
-    return Arrow(_connected_server_lane(plane, name), lane.identity, message, word, fate)
+    return Arrow(_connected_server_lane(plane, name), lane.identity, message, label, fate)
 
 
 def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
@@ -147,22 +147,22 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
     if process.queue:
         yield Fact.listing("queue", map(str, process.queue), minor=True)
     unsent = [describe_request(each.request) for each in process.running.values() if not each.sent]
-    waits = [describe_request(each.request) for each in process.running.values() if each.sent]
+    awaiting = [describe_request(each.request) for each in process.running.values() if each.sent]
     if unsent:
         yield Fact("next request", "; ".join(unsent), minor=True)
-    if waits:
-        yield Fact("awaiting response", "; ".join(waits), minor=True)
+    if awaiting:
+        yield Fact("awaiting response", "; ".join(awaiting), minor=True)
     if process.skew:
         yield Fact("clock", f"{process.skew} s ahead")
     for stream, watching in plane.informers.items():
         informer = watching.get(process.name)
         if informer is None:
             continue
-        events = plane.behind(process.name, stream)
+        lag = plane.behind(process.name, stream)
         if not plane.is_watching(process.name, stream) and process.up:
             yield Fact(f"{stream} informer", "watch closed")
-        elif events:
-            behind = f"{format_count(events, 'event')} behind"
+        elif lag:
+            behind = f"{format_count(lag, 'event')} behind"
             yield Fact(f"{stream} informer", behind, minor=True)
 
 
@@ -174,14 +174,14 @@ def _node_card(plane: ControlPlane, name: str) -> Card:
         state = [sandbox.state, "ready" if sandbox.ready else "not ready"]
         if not sandbox.healthy:
             state.append("bad image")
-        words = ", ".join(state)
+        summary = ", ".join(state)
         facts.append(
             Fact(
                 f"runs {sandbox.key}",
-                f"{words}; {sandbox.uid}",
+                f"{summary}; {sandbox.uid}",
                 about=sandbox.key,
                 brief_label=sandbox.key.removeprefix("default/"),
-                brief=words,
+                brief=summary,
             )
         )
     standing = Standing.PLAIN if process.up else Standing.DOWN
@@ -206,8 +206,8 @@ def kube_actor_lanes(action: Action) -> tuple[str, ...]:
 def describe_kube_observation(observation: Observation) -> str:
     """Describe an observation. Hide successful responses, notifications and routine reconciles."""
     match observation:
-        case OfElection(seen):
-            return describe_kube_observation(seen)
+        case OfElection(wrapped):
+            return describe_kube_observation(wrapped)
         case Answered() if observation.response.ok:
             return ""
         case ReconcileRan() if not observation.note:

@@ -108,12 +108,12 @@ class _StepEventCollector:
         self.before, self.after, self.action, self.writer = plane, done.state, action, writer
         self.observed = [o.seen if isinstance(o, OfElection) else o for o in done.observed]
         self.events: list[Event] = []
-        self._requests: dict[str, int] = {}
+        self._request_indexes: dict[str, int] = {}
 
-    def _server(self, process: str) -> str:
+    def _server_lane_id(self, process: str) -> str:
         return server_lane(self.after.connections[ProcessName(process)]).identity
 
-    def _lane(self, process: str) -> str:
+    def _process_lane_id(self, process: str) -> str:
         return process_lane(ProcessName(process)).identity
 
     def add_action(self) -> None:
@@ -121,22 +121,22 @@ class _StepEventCollector:
         if sends_request(action):
             number = PROGRAMS_WITH_REQUEST.number(plane, action)
             if number is not None:
-                self._request(
+                self._find_or_add_request(
                     action.process, plane.processes[action.process].running[number].request
                 )
         elif isinstance(action, OfWatch) and stops(action, "watch"):
             process, stream = split_informer_name(action.informer)
             closed = f"{stream.partition('@')[0]} watch closed"
-            self.events.append(self._watch(process, closed, Fate.LOST))
-            self._undelivered(process, (stream,), Fate.LOST)
+            self.events.append(self._watch_arrow(process, closed, Fate.LOST))
+            self._add_undelivered(process, (stream,), Fate.LOST)
         elif isinstance(action, Restart) and (
             streams := watched_streams(self.after, action.process)
         ):
-            self._list(action.process, streams)
+            self._add_list_request(action.process, streams)
         elif isinstance(action, ServerReceives) and plane.etcd is None:
-            self._etcd_event(action.server)
+            self._add_etcd_event(action.server)
 
-    def _etcd_event(self, server: str) -> None:
+    def _add_etcd_event(self, server: str) -> None:
         old, new = (state.servers[server].cache for state in (self.before, self.after))
         if old is None or new is None:
             return
@@ -157,17 +157,19 @@ class _StepEventCollector:
             )
         )
 
-    def _watch(self, process: str, text: str, fate: Fate, about: tuple[str, ...] = ()) -> Arrow:
+    def _watch_arrow(
+        self, process: str, text: str, fate: Fate, about: tuple[str, ...] = ()
+    ) -> Arrow:
         return Arrow(
-            self._server(process),
-            self._lane(process),
+            self._server_lane_id(process),
+            self._process_lane_id(process),
             text,
             fate=fate,
             traffic=MessageKind.WATCH,
             about=about,
         )
 
-    def _undelivered(
+    def _add_undelivered(
         self, process: ProcessName, streams: Iterable[str], fate: Fate, *, minor: bool = False
     ) -> None:
         """Add an arrow for each watch event that the API server has and the process lacks."""
@@ -183,26 +185,27 @@ class _StepEventCollector:
             (_watch_event_type(change), " ".join(split_stream_key(stream, change.key))): None
             for stream, change in pending
         }
-        for word, name in list(labels)[:MAX_STALE_OBJECTS_SHOWN]:
-            arrow = self._watch(process, f"{word} {short(name)}", fate, (name,))
+        for event_type, name in list(labels)[:MAX_STALE_OBJECTS_SHOWN]:
+            arrow = self._watch_arrow(process, f"{event_type} {short(name)}", fate, (name,))
             self.events.append(evolve(arrow, minor=minor))
 
-    def _request(self, process: str, request: Any) -> int | None:
-        """Return the index of a request's arrow, adding it if new. None if sent in an earlier
-        step.
+    def _find_or_add_request(self, process: str, request: Any) -> int | None:
+        """Return the index of a request's arrow, adding the arrow if it is new.
+
+        Return None if it is no API request or was sent in an earlier step.
         """
         flow = request_flow_id(process, request)
-        if flow not in self._requests:
+        if flow not in self._request_indexes:
             if not isinstance(request, Request) or self._was_sent(ProcessName(process), request):
                 return None
-            self._requests[flow] = len(self.events)
+            self._request_indexes[flow] = len(self.events)
             self.events.append(self._request_arrow(process, request))
-        return self._requests[flow]
+        return self._request_indexes[flow]
 
     def _request_arrow(self, process: str, request: Any) -> Arrow:
         return Arrow(
-            self._lane(process),
-            self._server(process),
+            self._process_lane_id(process),
+            self._server_lane_id(process),
             short(describe_request(request)),
             traffic=MessageKind.REQUEST,
             about=request_object_names(request),
@@ -214,32 +217,32 @@ class _StepEventCollector:
             return process not in self.after.processes
         return _is_request_in_progress(self.before, process, request)
 
-    def add_observation(self, seen: Observation) -> None:
-        match seen:
+    def add_observation(self, observation: Observation) -> None:
+        match observation:
             case ApiEvent():
-                self._write(seen)
+                self._add_write(observation)
             case Answered():
-                self._response(seen)
+                self._add_response(observation)
             case Notified():
-                self._notified(seen)
+                self._add_notification(observation)
             case ReconcileBegan():
-                self._reconcile(seen)
+                self._add_reconcile(observation)
             case Asked():
-                self._decision(seen)
+                self._add_planned_request(observation)
             case ReconcileRan():
-                if seen.note:
-                    about = self._objects_named(seen.key)
+                if observation.note:
+                    about = self._objects_named(observation.key)
                     self.events.append(
                         Note(
-                            self._lane(seen.process),
-                            short(f"reconciled {seen.key}: {seen.note}"),
+                            self._process_lane_id(observation.process),
+                            short(f"reconciled {observation.key}: {observation.note}"),
                             about=about,
                         )
                     )
             case Bound() | NodesEvaluated():
                 pass  # the request's arrow names the node
             case _:
-                self.events.append(self._other(seen))
+                self.events.append(self._generic_note(observation))
 
     def _objects_named(self, key: Any) -> tuple[str, ...]:
         """Return the stored objects that a work queue key can refer to."""
@@ -250,18 +253,19 @@ class _StepEventCollector:
             if name.endswith(suffix)
         )
 
-    def _other(self, seen: Observation) -> Note:
+    def _generic_note(self, seen: Observation) -> Note:
         process, node, pod = (getattr(seen, name, None) for name in ("process", "node", "pod"))
         process = getattr(self.action, "process", None) or process
         if isinstance(process, str):
-            lane = self._lane(process)
+            lane = self._process_lane_id(process)
         else:
             lane = node_lane(node).identity if isinstance(node, str) else ""
         return Note(
             lane, short(seen.sentence()), about=(f"Pod {pod}",) if isinstance(pod, str) else ()
         )
 
-    def _write(self, write: ApiEvent) -> None:
+    def _add_write(self, write: ApiEvent) -> None:
+        """Show a write on its request's arrow if possible, or else as a note."""
         name, process = f"{write.kind} {write.key}", write.by.removesuffix(ABANDONED_WRITER_SUFFIX)
         if write.verb == "updated":
             detail = describe_changes(write.before, write.obj)
@@ -270,52 +274,57 @@ class _StepEventCollector:
         else:
             detail = f"{write.uid} removed"
         is_direct = self.before.etcd is None and process == write.by
-        at = self._request(process, write.request) if is_direct else None
-        arrow = None if at is None else self.events[at]
+        index = self._find_or_add_request(process, write.request) if is_direct else None
+        arrow = None if index is None else self.events[index]
         if (
-            at is not None
+            index is not None
             and arrow is not None
             and not arrow.detail
             and arrow.about in ((), (name,))
         ):
             text = arrow.message if arrow.about else short(f"create {name}")
-            self.events[at] = evolve(arrow, message=text, detail=detail, about=(name,))
+            self.events[index] = evolve(arrow, message=text, detail=detail, about=(name,))
             return
         known = process in self.after.connections
-        lane = self.writer or (self._server(process) if known else OBJECTS_LANE.identity)
+        lane = self.writer or (self._server_lane_id(process) if known else OBJECTS_LANE.identity)
         text = f"{short(name)} {write.verb}, rv {write.resource_version}"
         flows = (request_flow_id(process, write.request),)
         self.events.append(Note(lane, text, detail, about=(name,), flows=flows))
 
-    def _response(self, seen: Answered) -> None:
-        response = seen.response
+    def _add_response(self, observation: Answered) -> None:
+        response = observation.response
         status = format_http_status(response.code, response.reason)
         if response.ok and response.resource_version:
             status += f", rv {response.resource_version}"
-        at = self._request(seen.process, seen.request)
-        if at is not None and response.ok and isinstance(arrow := self.events[at], Arrow):
-            self.events[at] = evolve(arrow, reply=status)
+        index = self._find_or_add_request(observation.process, observation.request)
+        if index is not None and response.ok and isinstance(arrow := self.events[index], Arrow):
+            self.events[index] = evolve(arrow, reply=status)
             return
         fate = Fate.DELIVERED if response.ok else Fate.REJECTED
         if impact_of(self.action).loses_response:
             fate = Fate.LOST
         self.events.append(
             Arrow(
-                self._server(seen.process),
-                self._lane(seen.process),
-                status if at is not None else f"{status}: {short(describe_request(seen.request))}",
+                self._server_lane_id(observation.process),
+                self._process_lane_id(observation.process),
+                status
+                if index is not None
+                else f"{status}: {short(describe_request(observation.request))}",
                 fate=fate,
                 traffic=MessageKind.RESPONSE,
                 detail="" if response.ok else str(response.message),
-                about=request_object_names(seen.request),
-                flows=(request_flow_id(seen.process, seen.request),),
+                about=request_object_names(observation.request),
+                flows=(request_flow_id(observation.process, observation.request),),
             )
         )
 
     def add_delayed_response(self) -> None:
         if isinstance(self.action, OfProgram) and impact_of(self.action).delays_response:
-            for request in [self.events[at] for at in self._requests.values()]:
-                ends = self._server(self.action.process), self._lane(self.action.process)
+            for request in [self.events[index] for index in self._request_indexes.values()]:
+                ends = (
+                    self._server_lane_id(self.action.process),
+                    self._process_lane_id(self.action.process),
+                )
                 self.events.append(
                     Arrow(
                         *ends,
@@ -327,7 +336,7 @@ class _StepEventCollector:
                     )
                 )
 
-    def _list(self, process: ProcessName, streams: list[str]) -> None:
+    def _add_list_request(self, process: ProcessName, streams: list[str]) -> None:
         """Add the list requests of informers, if the API server answered them."""
         position = min(self.after.informers[stream][process].position for stream in streams)
         if not position:
@@ -335,7 +344,7 @@ class _StepEventCollector:
         kinds = ", ".join(stream.partition("@")[0] for stream in streams)
         latest = self.after.store.revision
         detail = f"stale: etcd is at rv {latest}" if position < latest else ""
-        ends = self._lane(process), self._server(process)
+        ends = self._process_lane_id(process), self._server_lane_id(process)
         about = tuple(each.name for each in stale_informer_objects(self.after, process))
         self.events.append(
             Arrow(
@@ -348,7 +357,7 @@ class _StepEventCollector:
             )
         )
 
-    def _not_in_watch_cache(
+    def _add_watch_cache_lag(
         self, process: ProcessName, names: Container[str], *, minor: bool
     ) -> None:
         """Add an arrow for each of these objects whose change has not reached the API server."""
@@ -357,21 +366,25 @@ class _StepEventCollector:
             each for each in stale_watch_cache_objects(self.before, server) if each.name in names
         ]
         for each in stale[:MAX_STALE_OBJECTS_SHOWN] if self.before.is_behind(server) else ():
-            word = "DELETED" if each.stored is None else "MODIFIED" if each.cached else "ADDED"
-            arrow = self._watch(process, f"{word} {short(each.name)}", Fate.DELAYED, (each.name,))
+            event_type = (
+                "DELETED" if each.stored is None else "MODIFIED" if each.cached else "ADDED"
+            )
+            arrow = self._watch_arrow(
+                process, f"{event_type} {short(each.name)}", Fate.DELAYED, (each.name,)
+            )
             self.events.append(
                 evolve(arrow, source=OBJECTS_LANE.identity, target=arrow.source, minor=minor)
             )
 
-    def _notified(self, seen: Notified) -> None:
-        server, lane = self._server(seen.process), self._lane(seen.process)
+    def _add_notification(self, seen: Notified) -> None:
+        server, lane = self._server_lane_id(seen.process), self._process_lane_id(seen.process)
         if isinstance(self.action, Relist):
-            self._list(seen.process, [seen.stream])
+            self._add_list_request(seen.process, [seen.stream])
         self.events.extend(watch_arrows(server, lane, seen.events))
 
-    def _reconcile(self, seen: ReconcileBegan) -> None:
+    def _add_reconcile(self, seen: ReconcileBegan) -> None:
         """Add the start of a reconcile, with what the process's cache lacks at that moment."""
-        process, lane = seen.process, self._lane(seen.process)
+        process, lane = seen.process, self._process_lane_id(seen.process)
         text = short(f"reconciles {seen.key}")
         if process not in self.before.processes:
             return
@@ -380,8 +393,8 @@ class _StepEventCollector:
         if not stale:
             self.events.append(Note(lane, text, about=self._objects_named(seen.key), minor=True))
             return
-        self._not_in_watch_cache(process, {each.name for each in stale}, minor=is_idle)
-        self._undelivered(
+        self._add_watch_cache_lag(process, {each.name for each in stale}, minor=is_idle)
+        self._add_undelivered(
             process, watched_streams(self.before, process), Fate.DELAYED, minor=is_idle
         )
         by_difference: dict[str, list[str]] = {}
@@ -395,18 +408,18 @@ class _StepEventCollector:
             Note(lane, f"{text} from a stale cache", "\n".join(lines), True, about, minor=is_idle)
         )
 
-    def _decision(self, seen: Asked) -> None:
+    def _add_planned_request(self, observation: Asked) -> None:
         """Add a request that the process has decided on, unless this step also sends it."""
         if any(
-            isinstance(each, Answered | ApiEvent) and each.request is seen.request
+            isinstance(each, Answered | ApiEvent) and each.request is observation.request
             for each in self.observed
         ):
             return
-        if _is_request_in_progress(self.after, seen.process, seen.request):
-            self._request(seen.process, seen.request)
+        if _is_request_in_progress(self.after, observation.process, observation.request):
+            self._find_or_add_request(observation.process, observation.request)
             return
-        arrow = self._request_arrow(seen.process, seen.request)
-        detail = _describe_intended_update(seen)
+        arrow = self._request_arrow(observation.process, observation.request)
+        detail = _describe_intended_update(observation)
         self.events.append(evolve(arrow, fate=Fate.FLYING, detail=detail, flows=(), minor=True))
 
     def add_unexplained_changes(self) -> None:
@@ -421,10 +434,10 @@ class _StepEventCollector:
             if version is None or old == new or (name := object_name(version.value)) in written:
                 continue
             if old is None or new is None:
-                what = "appears in" if old is None else "disappears from"
+                verb = "appears in" if old is None else "disappears from"
             else:
-                what = f"changes from rv {old.mod_revision} to rv {new.mod_revision} in"
-            text = f"{short(name)} {what} etcd without a request"
+                verb = f"changes from rv {old.mod_revision} to rv {new.mod_revision} in"
+            text = f"{short(name)} {verb} etcd without a request"
             self.events.append(
                 Note(self.writer or OBJECTS_LANE.identity, text, warning=True, about=(name,))
             )
@@ -445,10 +458,10 @@ def _watch_event_type(change: WatchCacheEvent) -> str:
     return "DELETED" if change.deleted else "ADDED" if change.previous is None else "MODIFIED"
 
 
-def _describe_intended_update(seen: Asked) -> str:
+def _describe_intended_update(observation: Asked) -> str:
     """Describe what an update would change, relative to the version in the process's cache."""
-    obj = getattr(seen.request, "obj", None)
-    if obj is None or obj.kind not in seen.view.kinds:
+    obj = getattr(observation.request, "obj", None)
+    if obj is None or obj.kind not in observation.view.kinds:
         return ""
-    cached = seen.view.get(*request_target(seen.request))
+    cached = observation.view.get(*request_target(observation.request))
     return "" if cached is None else describe_changes(cached, obj)

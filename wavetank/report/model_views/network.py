@@ -46,8 +46,8 @@ def _forwarding_facts(plane: ControlPlane, node: str) -> Iterator[Fact]:
     behind = sum(plane.behind(proxy.name, each) for each in ("Service", "EndpointSlice"))
     if behind:
         yield Fact("kube-proxy", f"{format_count(behind, 'event')} behind", minor=True)
-    for at, chain in plane.machines[node].forwarding.chains.items():
-        yield Fact(f"endpoints of {at}", _format_backends(chain), about=chain.service)
+    for address, chain in plane.machines[node].forwarding.chains.items():
+        yield Fact(f"endpoints of {address}", _format_backends(chain), about=chain.service)
 
 
 def _format_backends(chain: ServiceChain) -> str:
@@ -128,8 +128,8 @@ def _describe_endpoint(pod: Any) -> str:
 
 def _service_request_arrow(plane: ControlPlane, request: Requested | Continued) -> Arrow:
     outcome = request.outcome
-    inside = request.client in plane.nodes
-    source = (node_lane(request.client) if inside else EXTERNAL_CLIENTS_LANE).identity
+    is_in_cluster = request.client in plane.nodes
+    source = (node_lane(request.client) if is_in_cluster else EXTERNAL_CLIENTS_LANE).identity
     node = outcome.node or getattr(request, "entry", "")
     target = node_lane(node).identity if node else source
     return Arrow(

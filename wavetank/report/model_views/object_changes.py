@@ -37,8 +37,8 @@ def describe_actual_pod_state(plane: ControlPlane, pod: Any) -> str:
 
 def describe_object(plane: ControlPlane, obj: Any) -> str:
     """Return an object's main fields as the API has them, and a pod's real state if it differs."""
-    real = describe_actual_pod_state(plane, obj) if obj.kind == "Pod" else ""
-    return _describe_api_state(obj) + (f" (in the API; {real})" if real else "")
+    actual_state = describe_actual_pod_state(plane, obj) if obj.kind == "Pod" else ""
+    return _describe_api_state(obj) + (f" (in the API; {actual_state})" if actual_state else "")
 
 
 def _describe_api_state(obj: Any) -> str:
@@ -69,10 +69,10 @@ def describe_object_changes(
             yield f"{brief_name(obj)}: {text}"
     for pod in plane.objects("Pod") if plane.machines is not before.machines else ():
         if is_watched(pod) and object_name(pod) not in written:
-            real = describe_actual_pod_state(plane, pod)
-            if real and real != describe_actual_pod_state(before, pod):
+            actual_state = describe_actual_pod_state(plane, pod)
+            if actual_state and actual_state != describe_actual_pod_state(before, pod):
                 ready = "ready" if pod.status.ready else "not ready"
-                yield f"{brief_name(pod)}: {real}, while the API shows it as {ready}"
+                yield f"{brief_name(pod)}: {actual_state}, while the API shows it as {ready}"
 
 
 def _describe_change(was: Any, now: Any, read: Collection[str]) -> str:
@@ -82,10 +82,10 @@ def _describe_change(was: Any, now: Any, read: Collection[str]) -> str:
         return ", ".join(filter(None, ("created", _describe_api_state(now))))
     if now.kind in ("Pod", "Node"):
         old, new = (_describe_api_state(each).split(", ") for each in (was, now))
-        gone = ", ".join(word for word in old if word not in new)
-        added = ", ".join(word for word in new if word not in old)
-        if gone or added:
-            return f"{gone} → {added}" if gone and added else added or f"no longer {gone}"
+        removed = ", ".join(part for part in old if part not in new)
+        added = ", ".join(part for part in new if part not in old)
+        if removed or added:
+            return f"{removed} → {added}" if removed and added else added or f"no longer {removed}"
         return "" if was.metadata.labels == now.metadata.labels else describe_changes(was, now)
     is_same_spec = getattr(was, "spec", None) == getattr(now, "spec", None)
     if is_same_spec and object_name(now) not in read:

@@ -50,13 +50,13 @@ def short_images(containers: Iterable[Any]) -> str:
 
 def object_fact(obj: Any) -> Fact:
     """Return the object's summary as one line of a card."""
-    words = [word for word in _summarize_object(obj) if word]
+    parts = [word for word in _summarize_object(obj) if word]
     if obj.metadata.deletion_timestamp is not None:
-        words.append(f"Terminating, deletionTimestamp {obj.metadata.deletion_timestamp} s")
-    brief = ", ".join(words[:3])
+        parts.append(f"Terminating, deletionTimestamp {obj.metadata.deletion_timestamp} s")
+    brief = ", ".join(parts[:3])
     return Fact(
         label=object_name(obj),
-        text="; ".join([*words, obj.metadata.uid]),
+        text="; ".join([*parts, obj.metadata.uid]),
         about=key_of(obj),
         brief_label=brief_name(obj),
         brief=brief or obj.metadata.uid,
@@ -83,6 +83,7 @@ def manifest_of(obj: Any) -> dict[str, Any]:
     if id(obj) not in _manifests:
         if len(_manifests) >= _MAX_MANIFESTS_CACHED:
             _manifests.clear()
+        # Keep the object alive, so that its id is not reused.
         _manifests[id(obj)] = obj, encode_object(obj)
     return _manifests[id(obj)][1]
 
@@ -106,6 +107,7 @@ _LIST_MERGE_KEYS = ("type", "name", "key")
 
 def describe_changes(before: Any, after: Any) -> str:
     """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
+    # Each change is (path, old, new). Status fields and list items come last.
     changes = sorted(
         find_differences("", manifest_of(before), manifest_of(after), _pair_children),
         key=lambda each: (
@@ -132,7 +134,9 @@ def _pair_children(path: str, was: Any, now: Any) -> list[Difference] | None:
         return None
     if isinstance(was or {}, dict) and isinstance(now or {}, dict):
         return [
-            (at, one, two) for at, two, one in pair_json_children(path, now or {}, was or {}) or ()
+            (child_path, old_value, new_value)
+            for child_path, new_value, old_value in pair_json_children(path, now or {}, was or {})
+            or ()
         ]
     if (old := _index_by_merge_key(was)) is not None and (
         new := _index_by_merge_key(now)
@@ -166,6 +170,7 @@ def _index_by_merge_key(items: Any) -> dict[str, Any] | None:
 def _short_value(value: Any) -> str:
     if value is None:
         return "(unset)"
+    # A taint is shown by its effect, and an object reference by its UID.
     if isinstance(value, dict) and ("effect" in value or "uid" in value):
         return str(value.get("effect") or value["uid"])
     if isinstance(value, str) and _SIMULATED_TIME.fullmatch(value):

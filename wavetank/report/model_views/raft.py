@@ -32,12 +32,12 @@ def member_lane(number: int) -> Lane:
 def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
     """Return a card for each member, and one for the messages in flight."""
     members = tuple(member_card(number, member) for number, member in group.members.items())
-    flying = tuple(
+    in_flight = tuple(
         Fact(f"{source} to {target}", " | ".join(message.words() for message in queue))
         for (source, target), queue in group.network.queues.items()
     )
-    cut = ", ".join(f"{source} to {target}" for source, target in group.network.cut)
-    facts = (*flying, *((Fact("partitioned", cut),) if cut else ()))
+    cut_links = ", ".join(f"{source} to {target}" for source, target in group.network.cut)
+    facts = (*in_flight, *((Fact("partitioned", cut_links),) if cut_links else ()))
     return (*members, Card(NETWORK_LANE, facts, drawn=False))
 
 
@@ -52,7 +52,7 @@ def member_card(number: int, member: Member) -> Card:
         )
     memory = member.memory
     node = memory.node
-    waiting = [
+    held_messages = [
         _describe_held_message(message) for write in memory.writes for message in write.messages
     ]
     facts = (
@@ -69,7 +69,7 @@ def member_card(number: int, member: Member) -> Card:
         Fact("leader", str(node.leader or ""), minor=True),
         Fact("leadTransferee", str(node.transferee or "")),
         Fact("members", node.configuration.sentence()),
-        Fact("held until sync", " | ".join(waiting), minor=True),
+        Fact("held until sync", " | ".join(held_messages), minor=True),
         Fact(
             "storage responses", " | ".join(m.words() for m in memory.storage_responses), minor=True
         ),
@@ -153,8 +153,8 @@ def describe_raft_observation(observation: Observation) -> str:
 
 def raft_events(group: RaftGroup, action: Action, done: Transition[RaftGroup]) -> Iterator[Event]:
     """Yield the message that a small step acts on, and a note for each observation."""
-    if (moved := raft_arrow(group, action)) is not None:
-        yield moved
+    if (arrow := raft_arrow(group, action)) is not None:
+        yield arrow
     for observation in done.observed:
         if (note := observation_note(observation)) is not None:
             yield note
@@ -176,8 +176,8 @@ def discarded_entry_warnings(
     for number, old, new in after.members.changes_from(before.members):
         if old is None or new is None or (log := new.disk.written.log) is old.disk.written.log:
             continue
-        kept = old.disk.written.log.entries
-        if lost := [e for e in kept if e.index > log.compacted and log.at(e.index) != e]:
+        old_entries = old.disk.written.log.entries
+        if lost := [e for e in old_entries if e.index > log.compacted and log.at(e.index) != e]:
             text = f"log loses [{', '.join(entry.sentence() for entry in lost)}]"
             yield Note(member_lane(number).identity, text, warning=True), lost
 

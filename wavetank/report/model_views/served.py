@@ -41,8 +41,8 @@ def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
         request = f"{action.method} {action.path}"
         return Arrow(EXTERNAL_CLIENTS_ID, server, request, action.method)
     if isinstance(action, Deliver):
-        opened = open_client_watches(plane).get(action.watch)
-        server = server_lane((opened and opened.server) or connected_to).identity
+        watch = open_client_watches(plane).get(action.watch)
+        server = server_lane((watch and watch.server) or connected_to).identity
         return Arrow(server, EXTERNAL_CLIENTS_ID, f"events for {action.watch}", "events")
     return KUBE.arrow(plane, action)
 
@@ -73,19 +73,19 @@ def client_events(
     inner: Callable[[Transition[Any]], Iterable[Event]],
 ) -> Iterator[Event]:
     """Yield an external client's request, the ``inner`` events of the cluster, and the response."""
-    moved = served_arrow(plane, action) if isinstance(action, CLIENT_ACTIONS) else None
+    client_arrow = served_arrow(plane, action) if isinstance(action, CLIENT_ACTIONS) else None
     server = server_lane(
         getattr(action, "server", "") or plane.connections[CLIENTS_PROCESS]
     ).identity
-    if moved is not None and isinstance(action, Call):
-        yield evolve(moved, traffic=MessageKind.REQUEST)
+    if client_arrow is not None and isinstance(action, Call):
+        yield evolve(client_arrow, traffic=MessageKind.REQUEST)
     others = (
         each for each in done.observed if not isinstance(each, Responded | WatchEventsDelivered)
     )
     yield from inner(Transition(done.state, tuple(others)))
     for each in done.observed:
         if isinstance(each, WatchEventsDelivered):
-            source = moved.source if moved else server
+            source = client_arrow.source if client_arrow else server
             yield from (_watch_arrow(source, event) for event in each.events)
         elif isinstance(each, Responded):
             code = each.response.code

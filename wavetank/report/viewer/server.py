@@ -1,7 +1,8 @@
-"""Serves an :class:`InteractiveSession` on 127.0.0.1: the page at ``/``, and ``/api/COMMAND``.
+"""Serves an :class:`InteractiveSession` over HTTP on 127.0.0.1.
 
-Requests with a foreign ``Host`` or ``Origin`` are refused, so other sites that are open in the
-browser can neither read the page nor send commands. No request names a file.
+The page is at ``/``, and commands are at ``/api/COMMAND``. Requests with a foreign ``Host`` or
+``Origin`` are refused, so other sites that are open in the browser can neither read the page nor
+send commands. No request names a file.
 """
 
 from __future__ import annotations
@@ -50,24 +51,24 @@ def _require_body_field(body: Any, name: str, kind: type) -> Any:
 def _run_command(session: InteractiveSession, command: str, body: Any) -> dict[str, Any]:
     if _require_body_field(body, "version", int) != session.version:
         raise BadInput("The run was opened or changed in another tab. Reload this page.")
-    at = _require_body_field(body, "at", int)
-    if not 0 <= at <= session.last:
-        raise BadInput(f"no step {at}: the run has steps 0 to {session.last}")
+    step_number = _require_body_field(body, "at", int)
+    if not 0 <= step_number <= session.last:
+        raise BadInput(f"no step {step_number}: the run has steps 0 to {session.last}")
     match command:
         case "options":
-            return {"options": session.options(at)}
+            return {"options": session.options(step_number)}
         case "take":
-            return session.take(at, _require_body_field(body, "index", int))
+            return session.take(step_number, _require_body_field(body, "index", int))
         case "back":
-            return session.back(at)
+            return session.back(step_number)
         case "converge":
-            return session.converge(at)
+            return session.converge(step_number)
         case "allow":
-            return session.allow(at, _require_body_field(body, "fault", str))
+            return session.allow(step_number, _require_body_field(body, "fault", str))
         case "reset":
             return session.reset()
         case "save":
-            return session.save(at)
+            return session.save(step_number)
     raise BadInput(f"unknown command {command!r}")
 
 

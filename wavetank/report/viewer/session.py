@@ -72,7 +72,7 @@ class InteractiveSession:
     def __enter__(self) -> InteractiveSession:
         with ExitStack() as undo:
             undo.push(self._injection)
-            self._inject()
+            self._inject_defect()
             self._load(self._original)
             undo.pop_all()
         return self
@@ -80,7 +80,7 @@ class InteractiveSession:
     def __exit__(self, *_: object) -> None:
         self._injection.close()
 
-    def _inject(self) -> None:
+    def _inject_defect(self) -> None:
         self._injection.enter_context(put_back(defect_of(self._original)))
 
     def _load(self, trace: Trace) -> None:
@@ -88,9 +88,9 @@ class InteractiveSession:
         self.timeline = Timeline.of(trace, every_round=True)
         self._runs: list[Run[Any]] = []
         self._unchecked: dict[str, Finding] = {}
-        self._refocus()
+        self._rank_events()
 
-    def _refocus(self) -> None:
+    def _rank_events(self) -> None:
         """Rank all steps against the current evidence, and compare with the correct model."""
         divergence, self._warning = None, ""
         if self.trace.verdict != "held":
@@ -99,7 +99,7 @@ class InteractiveSession:
                 divergence = find_divergence(self.trace, self.timeline)
                 self._warning = drift_warning(self.trace, self.timeline)
             finally:
-                self._inject()
+                self._inject_defect()
         evidence = current_evidence(self.trace, self.timeline)
         self._focus = EventRanker(self.timeline, evidence, divergence, self.trace.objects_read)
         self._encoder = StepEncoder(self._focus)
@@ -141,11 +141,11 @@ class InteractiveSession:
             else:
                 run = Run.resume(self._runs[-1])
                 run.step(step.action)
-            others = {
+            new_findings = {
                 f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked
             }
-            if others and not step.violated:
-                self._unchecked |= others
+            if new_findings and not step.violated:
+                self._unchecked |= new_findings
                 self._runs.clear()
             else:
                 self._runs.append(run)
@@ -186,34 +186,36 @@ class InteractiveSession:
                 for (name, fault), actions in groups.items()
             ],
             "spent": [f for f in fault_labels(model) if (f, True) not in groups],
-            "invariants": self._invariants(at),
+            "invariants": self._invariants_by_status(at),
         }
 
-    def _invariants(self, at: int) -> list[tuple[str, list[tuple[str, str]]]]:
+    def _invariants_by_status(self, at: int) -> list[tuple[str, list[tuple[str, str]]]]:
         """Return the invariants by status, each with its evidence or definition."""
         run = self._run_at(at)
-        own = self.timeline.findings if self.timeline.steps[at].violated else ()
-        violated = {f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *own)}
+        step_findings = self.timeline.findings if self.timeline.steps[at].violated else ()
+        violated = {
+            f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *step_findings)
+        }
         statuses = run.checker.reached(run.state, run.readings)
-        waiting = {
+        unconverged = {
             s.invariant.name: "; ".join(s.missing)
             for s in statuses
             if s.missing and s.invariant.name not in violated
         }
-        others = {name: "; ".join(f.evidence) for name, f in self._unchecked.items()}
+        unchecked = {name: "; ".join(f.evidence) for name, f in self._unchecked.items()}
         holding = [
             (i.name, i.doc.partition(". ")[0])
             for i in run.checker.invariants
-            if i.name not in violated and i.name not in waiting
+            if i.name not in violated and i.name not in unconverged
         ]
         return [
             ("Violated", list(violated.items())),
-            ("Violated by the loaded trace, and no longer checked", list(others.items())),
-            ("Not converged yet", list(waiting.items())),
+            ("Violated by the loaded trace, and no longer checked", list(unchecked.items())),
+            ("Not converged yet", list(unconverged.items())),
             ("Holding", holding),
         ]
 
-    def _cut(self, at: int) -> int:
+    def _truncate_after(self, at: int) -> int:
         """Remove the steps after ``at``, and return the first step that the page must reload."""
         had_outcome = self.trace.verdict != "held"
         self.timeline.truncate(at)
@@ -225,6 +227,7 @@ class InteractiveSession:
         return at if had_outcome else at + 1
 
     def _held_trace(self, at: int) -> Trace:
+        """Return the actions up to step ``at`` as a trace with the verdict ``held``."""
         start = empty_trace(
             self.trace.model, self.trace.config, self.trace.defect, self.trace.manifests
         )
@@ -241,13 +244,13 @@ class InteractiveSession:
         if run.findings:
             found = build_trace(run, defect_of(self.trace), DRIVER_NAME, None, digested=False)
             self.trace = evolve(found, manifests=self.trace.manifests)
-            self._refocus()
+            self._rank_events()
             first, message = 0, f"{found.invariant} is violated."
         else:
             self.trace = self._held_trace(self.last)
-        return self._update(first, message)
+        return self._page_update(first, message)
 
-    def _update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
+    def _page_update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
         self.version += 1
         options = self.options(self.last if at is None else at)
         return {"page": self.page(first), "options": options, "message": message}
@@ -260,7 +263,7 @@ class InteractiveSession:
         action, before = enabled[index], self._run_at(at)
         run = Run.resume(before)
         run.step(action)
-        first = self._cut(at)
+        first = self._truncate_after(at)
         self.timeline.add(action, self._small_steps(before, action, run))
         self._runs.append(run)
         return self._finish(first, run)
@@ -288,7 +291,7 @@ class InteractiveSession:
         """Remove step ``at`` and all later steps."""
         if not at:
             raise BadInput("This is the initial state; there is no step to undo.")
-        return self._update(self._cut(at - 1))
+        return self._page_update(self._truncate_after(at - 1))
 
     def converge(self, at: int) -> dict[str, Any]:
         """Run the recovery phase from step ``at``, dropping later steps."""
@@ -297,7 +300,7 @@ class InteractiveSession:
         before = self._run_at(at)
         run = Run.resume(before)
         run.settle()
-        first = self._cut(at)
+        first = self._truncate_after(at)
         if run.recovery is not None:
             self.timeline.add_recovery(run.recovery, every_round=True)
             rounds = format_count(run.recovery.rounds, "round")
@@ -314,13 +317,14 @@ class InteractiveSession:
         limits = fault_limits(self.trace.config)
         limits[fault] = limits.get(fault, 0) + 1
         config = Restrictions(faults=limits).apply(self.timeline.model, self.trace.config)
+        # If step ``at`` violates an invariant, stop one step before it.
         self._load(evolve(self._held_trace(at - self._is_dead_end(at)), config=config))
-        return self._update(0, f"The limit of {fault} is now {limits[fault]}.")
+        return self._page_update(0, f"The limit of {fault} is now {limits[fault]}.")
 
     def reset(self) -> dict[str, Any]:
         """Return to the run that the session started with."""
         self._load(self._original)
-        return self._update(0)
+        return self._page_update(0)
 
     def save(self, at: int) -> dict[str, Any]:
         """Save the run up to step ``at`` as a trace."""

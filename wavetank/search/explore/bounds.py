@@ -23,8 +23,8 @@ from wavetank.core.variants.restrictions import (
     USER_OPERATIONS,
     Restrictions,
     cluster_config,
+    fault_budget_field,
     fault_label,
-    fault_owner,
 )
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.frozen_map import FrozenMap
@@ -71,8 +71,8 @@ def build_search_problem(
     action types, optionally narrowed by field values (``crash kept=part,everything``). ``also``
     enables actions from :data:`UNBOUNDED_ACTIONS`. Raises ``BadInput``.
     """
-    plane = next((each.of for each in model.components if each.name == "kube"), None)
-    growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane else ())
+    plane_of = next((each.of for each in model.components if each.name == "kube"), None)
+    growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane_of else ())
     config = apply_bounds(model, words, config)
     cluster = cluster_config(config)
     if restrictions.user_operations and cluster and restrictions.max_user_operations is None:
@@ -80,9 +80,9 @@ def build_search_problem(
     config = restrictions.apply(model, config, custom_limit=0)
     at_most = []
     for name, count in growth_limits.items():
-        assert plane is not None
+        assert plane_of is not None
         at_most.append(
-            StateBound(name, count, _make_growth_measure(name, plane, model.start(config)))
+            StateBound(name, count, _make_growth_measure(name, plane_of, model.start(config)))
         )
     filters = [
         _parse_action_filter(model, "--without", each)
@@ -91,8 +91,8 @@ def build_search_problem(
     ]
     wanted = {_parse_action_filter(model, "--also", each).name for each in also}
     wanted |= {"pass_until_due"} if "seconds" in growth_limits else set()
-    names = {row.name for row in model.rules if isinstance(row, Rule)} - wanted
-    left_out = [
+    names = {rule.name for rule in model.rules if isinstance(rule, Rule)} - wanted
+    excluded = [
         *filter(names.__contains__, UNBOUNDED_ACTIONS),
         *(s.name for s in filters if not s.fields),
     ]
@@ -101,7 +101,7 @@ def build_search_problem(
     ]
     for each in filters if model.name == "raft" else ():  # other models create names at run time
         _check_filter_values(model, config, each)
-    kinds = tuple(dict.fromkeys(left_out))
+    kinds = tuple(dict.fromkeys(excluded))
     return SearchProblem(model, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
 
 
@@ -113,21 +113,26 @@ def _make_growth_measure(
     return lambda state: measure(plane(state)) - initial
 
 
-def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str, int], list[str]]:
-    """Return the counts that ``words`` assign to ``names``, and the remaining words."""
+def _parse_counts(
+    assignments: Iterable[str], names: Iterable[str]
+) -> tuple[dict[str, int], list[str]]:
+    """Return the counts that ``assignments`` assign to ``names``, and the remaining words."""
     counts, others = {}, []
-    for word in words:
-        name, _, text = word.partition("=")
+    for assignment in assignments:
+        name, _, text = assignment.partition("=")
         if name not in names:
-            others.append(word)
+            others.append(assignment)
         elif (
             text.isascii()
             and text.isdigit()
+            # At most two digits for a cluster size, and nine for anything else.
             and len(text) <= (2 if name in CLUSTER_SIZE_BOUND_NAMES else 9)
         ):
             counts[name] = int(text)
         else:
-            raise BadInput(f"{truncate_name(word)}: expected a small whole number, as in {name}=2")
+            raise BadInput(
+                f"{truncate_name(assignment)}: expected a small whole number, as in {name}=2"
+            )
     return counts, others
 
 
@@ -136,27 +141,31 @@ def action_labels(model: Model[Any]) -> dict[str, str]:
 
     It is the name of the user operation, or of the fault if that has no other action.
     """
-    rules = [row for row in model.rules if isinstance(row, Rule)]
-    names, sharing = {row.name for row in rules}, Counter(row.fault for row in rules)
+    rules = [rule for rule in model.rules if isinstance(rule, Rule)]
+    names, rules_per_fault = {rule.name for rule in rules}, Counter(rule.fault for rule in rules)
     labels = {action: name for name, action in USER_OPERATIONS.items()}
-    labels |= {r.name: fault_label(r.fault) for r in rules if r.fault and sharing[r.fault] == 1}
+    labels |= {
+        r.name: fault_label(r.fault) for r in rules if r.fault and rules_per_fault[r.fault] == 1
+    }
     return {
-        row.name: row.name if (label := labels.get(row.name, row.name)) in names else label
-        for row in rules
+        rule.name: rule.name if (label := labels.get(rule.name, rule.name)) in names else label
+        for rule in rules
     }
 
 
 def _actions_of_fault(model: Model[Any], name: str) -> list[str]:
     """Return the action types of the fault with this label; none if it names an action type."""
-    rules = [row for row in model.rules if isinstance(row, Rule)]
-    if any(row.name == name for row in rules):
+    rules = [rule for rule in model.rules if isinstance(rule, Rule)]
+    if any(rule.name == name for rule in rules):
         return []
-    return [row.name for row in rules if row.fault and fault_label(row.fault) == name]
+    return [rule.name for rule in rules if rule.fault and fault_label(rule.fault) == name]
 
 
 def _parse_action_filter(model: Model[Any], option: str, text: str) -> ActionFilter:
     name, *words = text.split() or [""]
-    kinds: dict[str, Any] = {row.name: row.action for row in model.rules if isinstance(row, Rule)}
+    kinds: dict[str, Any] = {
+        rule.name: rule.action for rule in model.rules if isinstance(rule, Rule)
+    }
     labelled = {label: action for action, label in action_labels(model).items()}
     name = labelled.get(name, name)
     if name not in kinds:
@@ -185,8 +194,8 @@ def _parse_action_filter(model: Model[Any], option: str, text: str) -> ActionFil
 
 
 def _check_filter_values(model: Model[Any], config: Any, action_filter: ActionFilter) -> None:
-    row: Any = next(row for row in model.rules if row.name == action_filter.name)
-    domains = zip(attrs.fields_dict(row.action), row.domains(model.start(config)), strict=True)
+    rule: Any = next(rule for rule in model.rules if rule.name == action_filter.name)
+    domains = zip(attrs.fields_dict(rule.action), rule.domains(model.start(config)), strict=True)
     for field, domain in domains:
         known = [str(value) for value in domain]
         if not set(dict(action_filter.fields).get(field, ())) <= set(known):
@@ -210,6 +219,7 @@ def minimal_model_config(model: Model[Any], **sizes: int) -> Any:
             default = model.config()
             small = _minimal_cluster_config(default, **sizes)
             services = [each for each in default.objects if type(each).__name__ == "Service"]
+            # The network model keeps one Service, and the others keep none.
             return evolve(small, objects=(*small.objects, *services[: model.name == "network"]))
         kube = _minimal_cluster_config(type(model.config().kube)(), **sizes)
         return model.config(kube, evolve(_minimal_raft_config(), members=1, proposals=0))
@@ -317,7 +327,7 @@ def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]
 
 def _setting_names(model: Model[Any], config: Any) -> list[str]:
     """Return the unqualified names of all settings and faults, for suggestions."""
-    faults = (fault_label(row.fault) for row in model.rules if row.fault)
+    faults = (fault_label(rule.fault) for rule in model.rules if rule.fault)
     fields = (name.rpartition(".")[2] for name, _ in _scalar_settings(config))
     return [*faults, *fields, *(CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ())]
 
@@ -368,10 +378,10 @@ def _is_effective_setting(model: Model[Any], config: Any, path: tuple[str, ...])
     if len(path) < 3 or path[-2] != "faults":
         return True
     if model.name == "full":
-        return fault_owner(model, config, path[-1]) == path[0]
+        return fault_budget_field(model, config, path[-1]) == path[0]
     _set_at_path(data := to_json_data(config), path, 1)
     start = model.start(from_json_data(model.config, data, "settings", "$"))
-    return any(row.fault == path[-1] and row.allowed(start) for row in model.rules)
+    return any(rule.fault == path[-1] and rule.allowed(start) for rule in model.rules)
 
 
 def _parse_value(text: str) -> Any:
@@ -392,10 +402,14 @@ def _bound_paths(
     prefix = "".join(f"{part}." for part in path)
     for name, value in attrs.asdict(config, recurse=False).items():
         if name == "faults" and isinstance(value, FrozenMap):
-            for row in model.rules:
-                if row.fault is not None:
-                    for alias in (row.fault, fault_label(row.fault), row.name.rpartition(".")[2]):
-                        yield f"{prefix}{alias}", (*path, name, row.fault)
+            for rule in model.rules:
+                if rule.fault is not None:
+                    for alias in (
+                        rule.fault,
+                        fault_label(rule.fault),
+                        rule.name.rpartition(".")[2],
+                    ):
+                        yield f"{prefix}{alias}", (*path, name, rule.fault)
         elif not attrs.has(type(value)):
             for alias in {name, SETTING_LABELS.get(name, name)}:
                 yield f"{prefix}{alias}", (*path, name)

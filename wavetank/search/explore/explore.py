@@ -76,15 +76,15 @@ class SearchMethod:
             raise BadInput(f"{why}; steps and invariants must be pure functions of their arguments")
         what = what if what in in_use else in_use[0]
         if what == "confluence":
-            left, what = evolve(self, confluence=False), "confluence reduction"
+            fallback, what = evolve(self, confluence=False), "confluence reduction"
         elif what == "symmetry":
-            left = evolve(self, symmetry=self.symmetry[:-1])
+            fallback = evolve(self, symmetry=self.symmetry[:-1])
             what = f"symmetry reduction of {self.symmetry[-1]}"
         else:
             what = "memoization by member and link" if self.tables[0] == "group" else "memoization"
             what += " and confluence reduction" * self.confluence
-            left = evolve(self, tables=self.tables[1:], confluence=False)
-        return evolve(left, given_up=[*self.given_up, f"{what} disabled: {why}"])
+            fallback = evolve(self, tables=self.tables[1:], confluence=False)
+        return evolve(fallback, given_up=[*self.given_up, f"{what} disabled: {why}"])
 
 
 @frozen
@@ -138,10 +138,10 @@ def explore(
             None,
         )
         if means.checkpoint is not None:
-            about = _checkpoint_identity(question, defect) | {
+            identity = _checkpoint_identity(question, defect) | {
                 "options": [how, confluence, means.depth_first]
             }
-            checkpoint = stack.enter_context(closing(Checkpoint(means.checkpoint, about)))
+            checkpoint = stack.enter_context(closing(Checkpoint(means.checkpoint, identity)))
             checkpoint.method = checkpoint.method or asdict(method)
             method = SearchMethod(**checkpoint.method)
         if means.spill is not None:
@@ -149,11 +149,11 @@ def explore(
         while True:
             began = monotonic()
             try:
-                renamings = _build_symmetry_permutations(question, method)
+                permutations = _build_symmetry_permutations(question, method)
                 space = (
                     LivenessSpace(question)
                     if liveness
-                    else _build_space(question, method, renamings)
+                    else _build_space(question, method, permutations)
                 )
                 extended = _with_reverification_allowance(limits, checkpoint)
                 found = run_search(
@@ -178,7 +178,7 @@ def explore(
                     limits = evolve(limits, seconds=limits.seconds - (monotonic() - began))
     if checkpoint is not None and checkpoint.inherited:
         found = _with_reverification_note(found, checkpoint)
-    count = 1 if renamings is None else len(renamings.all)
+    count = 1 if permutations is None else len(permutations.all)
     collision = 0.0 if exact else collision_probability_bound(found.distinct, count)
     return ExplorationResult(question, found, space.name, method, count, collision, trace)
 
@@ -189,8 +189,8 @@ def _with_reverification_allowance(
     """Raise a limit on new states by the inherited states that are still to be re-verified."""
     if checkpoint is None or limits.places is None:
         return limits
-    left = max(0, checkpoint.inherited - checkpoint.saved.get("distinct", 0))
-    return evolve(limits, places=limits.places + left)
+    unverified = max(0, checkpoint.inherited - checkpoint.saved.get("distinct", 0))
+    return evolve(limits, places=limits.places + unverified)
 
 
 def _with_reverification_note(found: SearchResult, checkpoint: Checkpoint) -> SearchResult:
@@ -204,70 +204,75 @@ def _with_reverification_note(found: SearchResult, checkpoint: Checkpoint) -> Se
 
 def _check_options(
     limits: SearchLimits,
-    means: SearchOptions,
+    options: SearchOptions,
     how: SearchMode,
     *,
     exact: bool,
     confluence: bool,
     liveness: bool,
 ) -> None:
-    shared = {"--workers": means.workers > 1, "--spill": means.spill}
-    shared["--checkpoint"] = means.checkpoint
+    shared = {"--workers": options.workers > 1, "--spill": options.spill}
+    shared["--checkpoint"] = options.checkpoint
     symmetry = {"--symmetry": how in SYMMETRY_MODES}
-    is_cut = means.depth_first and limits.depth is not None
-    for is_asked, why, others in (
+    has_depth_limit = options.depth_first and limits.depth is not None
+    for is_enabled, why, incompatible in (
         (exact, "--exact stores full states in a single process", shared | symmetry),
-        (is_cut, "--depth-first with --depth stores state depths in a single process", shared),
+        (
+            has_depth_limit,
+            "--depth-first with --depth stores state depths in a single process",
+            shared,
+        ),
         (
             liveness,
             "--liveness stores the state graph in a single process",
             shared | symmetry | {"--confluence": confluence},
         ),
     ):
-        for option, is_given in others.items():
-            if is_asked and is_given:
+        for option, is_given in incompatible.items():
+            if is_enabled and is_given:
                 raise BadInput(f"{why}; remove {option}")
 
 
-def _initial_state(question: SearchProblem) -> Any:
+def _initial_state(problem: SearchProblem) -> Any:
     """Return the state where the search begins, or the initial state if its prefix has a
     violation.
     """
     try:
-        return initial_search_state(question).state
+        return initial_search_state(problem).state
     except ViolationFound:
-        return question.model.start(question.config)
+        return problem.model.start(problem.config)
 
 
-def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -> SearchMethod:
+def _choose_method(problem: SearchProblem, how: SearchMode, confluence: bool) -> SearchMethod:
     """Return the method to try first."""
-    model = question.model
+    model = problem.model
     tables = ["group"] * (model.name == "raft") + ["parts"] * bool(model.parts)
     method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it requires the raft model with memoization")
-    if method.tables and (look := find_undetectable_access(find_user_files(question))):
+    if method.tables and (access := find_undetectable_access(find_user_files(problem))):
         method = SearchMethod(
-            [], given_up=[f"memoization{' and confluence reduction' * confluence} disabled: {look}"]
+            [],
+            given_up=[f"memoization{' and confluence reduction' * confluence} disabled: {access}"],
         )
     if how not in SYMMETRY_MODES:
         return method
     method = evolve(method, spot_checks=how == "spot checks")
-    start, names = _initial_state(question), {rule.name for rule in question.rules}
-    alike = [
+    start, names = _initial_state(problem), {rule.name for rule in problem.rules}
+    applicable = [
         symmetry for symmetry in model.symmetries if find_interchangeable_groups(start, symmetry)
     ]
-    for symmetry in alike:
+    for symmetry in applicable:
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
         if by_name := names.intersection(symmetry.unless):
             method = method.without("symmetry", f"action {min(by_name)} depends on their names")
-        elif look := find_field_access(find_user_files(question), symmetry.blurs):
-            method = method.without("symmetry", look)
-    if not alike:
-        things = " or ".join(symmetry.name for symmetry in model.symmetries)
+        elif access := find_field_access(find_user_files(problem), symmetry.blurs):
+            method = method.without("symmetry", access)
+    if not applicable:
+        symmetry_names = " or ".join(symmetry.name for symmetry in model.symmetries)
         why = (
-            f"no two {things} are identical in the initial state"
-            if things
+            f"no two {symmetry_names} are identical in the initial state"
+            if symmetry_names
             else "the model declares no symmetries"
         )
         method = evolve(method, given_up=[*method.given_up, f"symmetry reduction disabled: {why}"])
@@ -275,36 +280,36 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
 
 
 def _build_symmetry_permutations(
-    question: SearchProblem, method: SearchMethod
+    problem: SearchProblem, method: SearchMethod
 ) -> SymmetryPermutations | None:
-    chosen = [each for each in question.model.symmetries if each.name in method.symmetry]
+    chosen = [each for each in problem.model.symmetries if each.name in method.symmetry]
     if not chosen:
         return None
     return SymmetryPermutations(
-        question, _initial_state(question), chosen, spot_checks=method.spot_checks
+        problem, _initial_state(problem), chosen, spot_checks=method.spot_checks
     )
 
 
 def _build_space(
-    question: SearchProblem, method: SearchMethod, renamings: SymmetryPermutations | None
+    problem: SearchProblem, method: SearchMethod, permutations: SymmetryPermutations | None
 ) -> StateSpace:
     if "group" in method.tables:
         from wavetank.search.explore.raft.raft_space import RaftSpace
 
-        return RaftSpace(question, renamings, confluence=method.confluence)
-    return (MemoizedSpace if method.tables else UnoptimizedStateSpace)(question, renamings)
+        return RaftSpace(problem, permutations, confluence=method.confluence)
+    return (MemoizedSpace if method.tables else UnoptimizedStateSpace)(problem, permutations)
 
 
-def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict[str, Any]:
+def _checkpoint_identity(problem: SearchProblem, defect: Defect | None) -> dict[str, Any]:
     """Return everything that the result of a search depends on, to identify its checkpoint."""
-    further = [(bound.name, bound.most) for bound in question.at_most]
-    invariants = [released_name(inv.name) for inv in question.invariants]
-    files = find_user_files(question)
+    growth_limits = [(bound.name, bound.most) for bound in problem.at_most]
+    invariants = [released_name(inv.name) for inv in problem.invariants]
+    files = find_user_files(problem)
     sources = code_digest(("model", "invariants", "core.defects", "search.explore"), files)
     return {
-        "bounds": [question.model.name, to_json_data(question.config), further],
-        "settings": to_json_data(question.config, terse=True),
-        "actions": repr((question.without, question.some, question.after)),
+        "bounds": [problem.model.name, to_json_data(problem.config), growth_limits],
+        "settings": to_json_data(problem.config, terse=True),
+        "actions": repr((problem.without, problem.some, problem.after)),
         "invariants": invariants,
         "defects": defect and defect.id,
         # Fingerprints also depend on the names of the user's modules and the order of invariants.
@@ -313,16 +318,16 @@ def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict
 
 
 def _build_trace(
-    question: SearchProblem,
+    problem: SearchProblem,
     way: tuple[Action, ...],
     loop: tuple[Action, ...],
     defect: Defect | None,
 ) -> Trace:
     """Run the path to a violation with the invariants checked again, and return its trace."""
-    checker: Checker[Any] = Checker.of(question.model, question.invariants)
+    checker: Checker[Any] = Checker.of(problem.model, problem.invariants)
     with hang_watchdog():
-        run = Run(question.model, question.config, checker)
-        if not (run.findings or run.follow((*question.after, *way)) or run.settle(loop)):
+        run = Run(problem.model, problem.config, checker)
+        if not (run.findings or run.follow((*problem.after, *way)) or run.settle(loop)):
             raise ReductionFailed(
                 "tables", "a violation found by the search does not reproduce on replay"
             )

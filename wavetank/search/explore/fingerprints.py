@@ -31,7 +31,11 @@ _MAX_CACHED_HASHES = 100_000
 
 
 def collision_probability_bound(places: int, renamings: int = 1) -> float:
-    """Return an upper bound on the probability that two of ``places`` states collide."""
+    """Return an upper bound on the probability that two of ``places`` states collide.
+
+    This is the birthday bound for 64 bits, times the number of symmetry permutations
+    (``renamings``).
+    """
     return renamings * places**2 / 2.0**65
 
 
@@ -39,30 +43,31 @@ class Fingerprinter:
     """Fingerprint function that caches the hashes of substructures shared between values."""
 
     def __init__(self) -> None:
-        self._kept: dict[int, tuple[Any, str]] = {}
+        self._hash_cache: dict[int, tuple[Any, str]] = {}
 
     def __call__(self, *values: Any) -> int:
         """Return the combined fingerprint of ``values``. Raises ``BadInput`` for a mutable
         value.
         """
-        if len(self._kept) > _MAX_CACHED_HASHES:
-            self._kept.clear()
-        return int(self._hashed(values)[:16], 16)
+        if len(self._hash_cache) > _MAX_CACHED_HASHES:
+            self._hash_cache.clear()
+        return int(self._hash_of(values)[:16], 16)
 
-    def _hashed(self, value: Any) -> str:
-        cached = self._kept.get(id(value))
+    def _hash_of(self, value: Any) -> str:
+        cached = self._hash_cache.get(id(value))
         if cached is not None:
             return cached[1]
         kind = value.__class__
         parts = [
-            repr(part) if part.__class__ in _PRIMITIVE_TYPES else self._hashed(part)
+            repr(part) if part.__class__ in _PRIMITIVE_TYPES else self._hash_of(part)
             for part in _parts_getter(kind)(value)
         ]
         if kind is frozenset:
             parts.sort()
         text = f"{kind.__module__}.{kind.__qualname__}({','.join(parts)}"
         digest = blake2b(text.encode(), digest_size=16).hexdigest()
-        self._kept[id(value)] = value, digest
+        # Keep the value alive, so that its id is not reused.
+        self._hash_cache[id(value)] = value, digest
         return digest
 
 
@@ -99,15 +104,15 @@ class Interner(Generic[K]):
 
     def __init__(self, bits: int = 32) -> None:
         self.values: list[K] = []
-        self._of: dict[K, int] = {}
-        self._of_object: dict[int, int] = {}
+        self._id_by_value: dict[K, int] = {}
+        self._id_by_identity: dict[int, int] = {}
         self._most = 1 << bits
 
     def __call__(self, value: K) -> int:
         """Return the id of ``value``, assigning one if it is new."""
-        number = self._of_object.get(id(value))
+        number = self._id_by_identity.get(id(value))
         if number is None:
-            number = self._of.setdefault(value, len(self.values))
+            number = self._id_by_value.setdefault(value, len(self.values))
             if number == len(self.values):
                 if number >= self._most:
                     raise ReductionFailed(
@@ -115,7 +120,7 @@ class Interner(Generic[K]):
                         f"a part of the state has more than {self._most:,} distinct values",
                     )
                 self.values.append(value)
-                self._of_object[id(value)] = number
+                self._id_by_identity[id(value)] = number
         return number
 
 

@@ -55,9 +55,9 @@ class LivenessSpace(UnoptimizedStateSpace):
         self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.all_ghosts})
         self._fingerprint_of = Fingerprinter()
         self._settle: set[Hashable] = set()
-        self._late: tuple[int, ActionPath] | None = None
+        self._first_undecided: tuple[int, ActionPath] | None = None
         self._graph: dict[int, GraphNode] = {}
-        self._came: dict[int, tuple[int, Action] | None] = {}
+        self._parents: dict[int, tuple[int, Action] | None] = {}
 
     def _name(self, place: SearchState) -> int:
         """Return a state's graph id. Monitors are excluded: they may keep counting in a cycle."""
@@ -65,27 +65,27 @@ class LivenessSpace(UnoptimizedStateSpace):
 
     def steps(self, place: SearchState) -> Iterator[tuple[Action, SearchState]]:
         """Yield every enabled small step, and record it in the graph."""
-        name, leads = self._name(place), {}
-        self._came.setdefault(name, None)
+        node_id, successors = self._name(place), {}
+        self._parents.setdefault(node_id, None)
         for action, successor in super().steps(place):
-            leads[action] = self._name(successor)
-            self._came.setdefault(leads[action], (name, action))
+            successors[action] = self._name(successor)
+            self._parents.setdefault(successors[action], (node_id, action))
             yield action, successor
         reached = self._patient.reached(place.state, place.readings)
         model = self.question.model
         due = pending_actions(model, place.state)
         for action in due:
             if isinstance(model.rule_of(action), Schedule):
-                leads[action] = self._name(self._after(place, action))
-            elif action not in leads:
+                successors[action] = self._name(self._after(place, action))
+            elif action not in successors:
                 self.remarks.add(
                     f"in some states fairness requires {model.name_of(action)}, which exceeds the "
                     "bounds; from those states only the model's default schedule was checked"
                 )
-        self._graph[name] = GraphNode(
+        self._graph[node_id] = GraphNode(
             {
                 action: successor
-                for action, successor in leads.items()
+                for action, successor in successors.items()
                 if not is_fault(model, action)
             },
             due,
@@ -111,7 +111,7 @@ class LivenessSpace(UnoptimizedStateSpace):
             for path, start in (((), place), (round_actions, after_round)):
                 recovery = run_recovery_phase(self._patient, start.readings, start.state)
                 if recovery.verdict == "not_reached":
-                    self._late = self._late or (self._name(place), path)
+                    self._first_undecided = self._first_undecided or (self._name(place), path)
                 elif recovery.findings:
                     raise ViolationFound(*path)
             self._settle.add(shape)
@@ -142,21 +142,24 @@ class LivenessSpace(UnoptimizedStateSpace):
         reached in time, and an empty cycle.
         """
         graph = self._graph
-        order = {name: at for at, name in enumerate(self._came)}
+        order = {node_id: index for index, node_id in enumerate(self._parents)}
         components = [
             sorted(each, key=order.__getitem__) for each in _strongly_connected_components(graph)
         ]
-        for names in sorted(components, key=lambda each: order[each[0]]):
-            loop = _find_fair_loop({name: graph[name] for name in names})
+        for node_ids in sorted(components, key=lambda each: order[each[0]]):
+            loop = _find_fair_loop({node_id: graph[node_id] for node_id in node_ids})
             if loop:
-                return self._way_to(names[0]), loop
-        return self._late and ((*self._way_to(self._late[0]), *self._late[1]), ())
+                return self._path_to(node_ids[0]), loop
+        return self._first_undecided and (
+            (*self._path_to(self._first_undecided[0]), *self._first_undecided[1]),
+            (),
+        )
 
-    def _way_to(self, name: int) -> ActionPath:
-        path, parent = [], self._came.get(name)
+    def _path_to(self, node_id: int) -> ActionPath:
+        path, parent = [], self._parents.get(node_id)
         while parent is not None:
             path.append(parent[1])
-            parent = self._came[parent[0]]
+            parent = self._parents[parent[0]]
         return tuple(reversed(path))
 
 
@@ -165,12 +168,13 @@ def _find_fair_loop(component: dict[int, GraphNode]) -> ActionPath:
     first, start = next(iter(component.items()))
     loop: list[tuple[int, Action, int]] = []
 
-    def go_on(is_goal: Callable[[int, Action, int], bool]) -> bool:
+    def extend_loop(is_goal: Callable[[int, Action, int], bool]) -> bool:
+        # Breadth-first search from the end of the loop; an edge is (node, action, successor).
         paths = {loop[-1][2] if loop else first: loop[:0]}
-        for name in (queue := list(paths)):
-            for action, successor in component[name].leads.items():
+        for node_id in (queue := list(paths)):
+            for action, successor in component[node_id].leads.items():
                 if successor in component:
-                    path = [*paths[name], (name, action, successor)]
+                    path = [*paths[node_id], (node_id, action, successor)]
                     if is_goal(*path[-1]):
                         loop.extend(path)
                         return True
@@ -182,17 +186,17 @@ def _find_fair_loop(component: dict[int, GraphNode]) -> ActionPath:
     def is_unsettled(_name: int, _action: Action, successor: int) -> bool:
         return component[successor].is_missing or component[successor].values != start.values
 
-    if not go_on(is_unsettled):
+    if not extend_loop(is_unsettled):
         return ()
     for due in start.owed:
 
         def is_fair(_name: int, action: Action, successor: int, due: Action = due) -> bool:
             return action == due or due not in component[successor].owed
 
-        if not any(is_fair(*step) for step in loop) and not go_on(is_fair):
+        if not any(is_fair(*step) for step in loop) and not extend_loop(is_fair):
             return ()
     if loop[-1][2] != first:
-        go_on(lambda _name, _action, successor: successor == first)
+        extend_loop(lambda _name, _action, successor: successor == first)
     return tuple(action for _, action, _ in loop)
 
 
@@ -201,23 +205,25 @@ def _strongly_connected_components(graph: dict[int, GraphNode]) -> Iterator[list
     position: dict[int, int | None] = {}
     path: list[int] = []
     bounds: list[int] = []
-    stack = [(name, False) for name in graph]
+    stack = [(node_id, False) for node_id in graph]
     while stack:
-        name, is_done = stack.pop()
+        node_id, is_done = stack.pop()
         if is_done:
-            if bounds[-1] == position[name]:
+            if bounds[-1] == position[node_id]:
                 component = path[bounds[-1] :]
                 del path[bounds.pop() :]
                 position.update(dict.fromkeys(component))
                 yield component
-        elif name not in position:
-            position[name] = len(path)
+        elif node_id not in position:
+            position[node_id] = len(path)
             bounds.append(len(path))
-            path.append(name)
-            stack.append((name, True))
+            path.append(node_id)
+            stack.append((node_id, True))
             stack.extend(
-                (successor, False) for successor in graph[name].leads.values() if successor in graph
+                (successor, False)
+                for successor in graph[node_id].leads.values()
+                if successor in graph
             )
-        elif (earlier := position[name]) is not None:
+        elif (earlier := position[node_id]) is not None:
             while bounds[-1] > earlier:
                 bounds.pop()

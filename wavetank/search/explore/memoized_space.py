@@ -45,7 +45,16 @@ class MemoTreeNode(NamedTuple):
 
 
 class MemoizedSpace(StateSpace):
-    """State space of any model, encoded as integers: symmetry lanes, then frame, then parts."""
+    """State space of any model, encoded as integers: symmetry lanes, then frame, then parts.
+
+    A ``place`` is a search state, usually in its encoded form. A *lane* holds the state's hash
+    under one symmetry permutation.
+
+    - ``plain``: the unoptimized space, which runs the model's rules.
+    - ``frames``: splits a state into its frame and parts, and joins them again.
+    - ``field``: numbers the paths of the parts; field 0 is the frame.
+    - ``numbers``: for each field, the ids of its values.
+    """
 
     name = "by tables over parts"
     batch = 16
@@ -65,7 +74,7 @@ class MemoizedSpace(StateSpace):
         self._weights = MemoTable(self._weight)
         self._fingerprint = Fingerprinter()
         self._hidden = MemoTable[int, SearchState](
-            lambda frame: self._joined(frame, placeholder_for)
+            lambda frame: self._join_parts(frame, placeholder_for)
         )
         self._tables = MemoTable[Hashable, MemoTreeNode](lambda asked: MemoTreeNode(0, {}))
         self._last: tuple[Any, Any] = (None, None)
@@ -74,10 +83,10 @@ class MemoizedSpace(StateSpace):
         """Return a part's contribution to an encoded state, given its field and value id."""
         field, number = part
         path, value = self.field.values[field], self.numbers[field].values[number]
-        twins = [(path, value)]
+        symmetric = [(path, value)]
         if self.renamings is not None:
-            twins = self.frames.twins(self.renamings, path, value)
-        lanes = self.lanes.of(self._fingerprint(*twin) for twin in twins)
+            symmetric = self.frames.twins(self.renamings, path, value)
+        lanes = self.lanes.of(self._fingerprint(*twin) for twin in symmetric)
         return lanes + (number << self.lanes.bits + FIELD_BITS * field)
 
     def _weight_of(self, path: PartPath, value: Any) -> int:
@@ -92,7 +101,7 @@ class MemoizedSpace(StateSpace):
         size = len(self.field.values) * FIELD_BITS // 8
         return memoryview((place >> self.lanes.bits).to_bytes(size, "little")).cast("I")
 
-    def _joined(self, frame: int, part: Callable[[PartPath], Any]) -> SearchState:
+    def _join_parts(self, frame: int, part: Callable[[PartPath], Any]) -> SearchState:
         return self.frames.joined(self.numbers[0].values[frame], part)
 
     def _value(self, fields: Sequence[int], path: PartPath) -> Any:
@@ -101,9 +110,9 @@ class MemoizedSpace(StateSpace):
 
     def _whole(self, fields: Sequence[int]) -> SearchState:
         if self._last[0] is not fields:
-            self._last = fields, self._joined(fields[0], partial(self._value, fields))
-        whole: SearchState = self._last[1]
-        return whole
+            self._last = fields, self._join_parts(fields[0], partial(self._value, fields))
+        decoded: SearchState = self._last[1]
+        return decoded
 
     def first(self) -> int:
         """Return the initial state."""
@@ -113,12 +122,12 @@ class MemoizedSpace(StateSpace):
         """Yield every enabled small step, in the order of the model's rules."""
         fields = self._fields(place)
         for rule in self.plain.rules:
-            for action in self._looked_up(fields, rule, None):
-                difference = self._looked_up(fields, rule, action)
+            for action in self._look_up(fields, rule, None):
+                difference = self._look_up(fields, rule, action)
                 if difference is not None:
                     yield action, place + difference
 
-    def _looked_up(self, fields: Sequence[int], rule: Rule[Any], action: Action | None) -> Any:
+    def _look_up(self, fields: Sequence[int], rule: Rule[Any], action: Action | None) -> Any:
         """Return the delta of ``action``, or the rule's enabled actions if ``action`` is None."""
         entry = self._tables[rule.name if action is None else action]
         path_nodes = []
@@ -142,7 +151,7 @@ class MemoizedSpace(StateSpace):
         ``path_nodes``.
         """
         self.checks["tables"] += 1
-        paths = [self.field.values[fork.field] for fork in path_nodes[1:]]
+        paths = [self.field.values[node.field] for node in path_nodes[1:]]
         partial_state = self._hidden[fields[0]]
         touches = None if action is None or rule.touches is None else rule.touches(action)
         declared = [] if touches is None else self.frames.named(partial_state, touches)
@@ -156,22 +165,22 @@ class MemoizedSpace(StateSpace):
             filled = len(paths)
             try:
                 result = self._asked(partial_state, rule, action)
-            except PlaceholderAccessed as further:
-                if further.part in paths:
+            except PlaceholderAccessed as accessed:
+                if accessed.part in paths:
                     raise ReductionFailed(
                         "tables", f"{rule.name} keeps a reference to a state from an earlier call"
                     ) from None
-                paths.append(further.part)
+                paths.append(accessed.part)
             except Exception:  # evaluating the full state shows if a placeholder caused this
                 break
         if touches is not None and action is not None and len(paths) > len(declared):
             self._check_touches(fields, rule, action, declared)
-        fork = path_nodes[-1]
+        node = path_nodes[-1]
         if result is NOT_MEMOIZED and action is None:
-            fork, paths = path_nodes[0], []
+            node, paths = path_nodes[0], []
         for path in paths[len(path_nodes) - 1 :]:
-            fork = fork.then.setdefault(fields[fork.field], MemoTreeNode(self.field(path), {}))
-        fork.then[fields[fork.field]] = result
+            node = node.then.setdefault(fields[node.field], MemoTreeNode(self.field(path), {}))
+        node.then[fields[node.field]] = result
         return result
 
     def _check_touches(
@@ -183,8 +192,8 @@ class MemoizedSpace(StateSpace):
             partial_state = self.frames.put(partial_state, path, self._value(fields, path))
         try:
             rule.step(partial_state.state, action)
-        except PlaceholderAccessed as further:
-            name = self.frames.name_of(further.part)
+        except PlaceholderAccessed as accessed:
+            name = self.frames.name_of(accessed.part)
             self.remarks.add(
                 f"{rule.name} also accesses {name}, which it does not declare; the search "
                 "included it"
@@ -193,6 +202,10 @@ class MemoizedSpace(StateSpace):
             return
 
     def _asked(self, state: SearchState, rule: Rule[Any], action: Action | None) -> Any:
+        """Run the rule: return the delta of ``action``, or the enabled actions if it is None.
+
+        Return None for a step that has no successor.
+        """
         if action is None:
             return tuple(rule.enabled(state.state))
         successor = self.plain.step(state, rule, action)
@@ -213,8 +226,8 @@ class MemoizedSpace(StateSpace):
             for place in places:
                 successors += super().after([place])
                 if self.renamings is not None and self.renamings.is_due():
-                    twins = self.plain.twins(self._whole(self._fields(place)))
-                    check_symmetry(self, place, map(self.number, twins))
+                    symmetric = self.plain.twins(self._whole(self._fields(place)))
+                    check_symmetry(self, place, map(self.number, symmetric))
         except PlaceholderAccessed:
             raise ReductionFailed(
                 "tables", "a step keeps a reference to a state from an earlier call"
@@ -225,7 +238,9 @@ class MemoizedSpace(StateSpace):
         """Cross-check the tables against the model's rules in this state."""
         try:
             steps = self.plain.steps(self._whole(self._fields(place)))
-            is_same = [(a, self.number(then)) for a, then in steps] == list(self.steps(place))
+            is_same = [(a, self.number(successor)) for a, successor in steps] == list(
+                self.steps(place)
+            )
         except (ViolationFound, PlaceholderAccessed):
             is_same = False
         if not is_same:

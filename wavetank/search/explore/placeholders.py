@@ -25,7 +25,7 @@ class PlaceholderAccessed(BaseException):
         self.part = part
 
 
-class Placeholder:
+class UnreadPartPlaceholder:
     """An opaque value that can only be passed on or compared with itself. Other uses raise."""
 
     def __init__(self, part: Hashable) -> None:
@@ -35,8 +35,8 @@ class Placeholder:
         return other is self or _raise_accessed(self)
 
 
-def _raise_accessed(stand_in: Placeholder, *_: Any) -> NoReturn:
-    raise PlaceholderAccessed(object.__getattribute__(stand_in, "part"))
+def _raise_accessed(placeholder: UnreadPartPlaceholder, *_: Any) -> NoReturn:
+    raise PlaceholderAccessed(object.__getattribute__(placeholder, "part"))
 
 
 _ARITHMETIC_METHODS = "add sub mul floordiv truediv mod divmod pow lshift rshift and or xor"
@@ -48,16 +48,16 @@ for _name in (
     *_OTHER_METHODS.split(),
     *(side + op for op in _ARITHMETIC_METHODS.split() for side in ("", "r")),
 ):
-    setattr(Placeholder, f"__{_name}__", _raise_accessed)
-Sequence.register(Placeholder)  # otherwise a sequence pattern fails without calling len()
+    setattr(UnreadPartPlaceholder, f"__{_name}__", _raise_accessed)
+Sequence.register(UnreadPartPlaceholder)  # otherwise a sequence pattern fails without calling len()
 
 
 @cache
 def placeholder_for(part: Hashable) -> Any:
     """Return the placeholder for the part with this name."""
-    return Placeholder(part)
+    return UnreadPartPlaceholder(part)
 
 
 def is_placeholder(value: object) -> bool:
     """Return whether ``value`` is a placeholder, without accessing it."""
-    return type(value) is Placeholder
+    return type(value) is UnreadPartPlaceholder

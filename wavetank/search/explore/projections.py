@@ -1,8 +1,8 @@
 """Projections of values onto the fields that an invariant has read so far.
 
 Many Raft member states differ only in fields that a given invariant does not read, so it cannot
-distinguish them. The fields are learned, not declared: a projection (*outline* in the code) starts
-with no fields and raises when a missing one is accessed. Later projections include that field.
+distinguish them. The fields are learned, not declared: a projection starts with no fields and
+raises when a missing one is accessed. Later projections include that field.
 """
 
 from __future__ import annotations
@@ -39,36 +39,38 @@ class Projections:
 
     def __call__(self, value: Any) -> int:
         """Return the id of the projection of ``value`` onto the fields known to be read."""
-        number = self._numbers(self._form(value, self.read))
+        number = self._numbers(self._key_of(value, self.read))
         if number == len(self.values):
-            self.values.append(self._outline(value, self.read))
+            self.values.append(self._project(value, self.read))
         return number
 
-    def _form(self, value: Any, read: ReadFields) -> Any:
+    def _key_of(self, value: Any, read: ReadFields) -> Any:
         if type(value) not in self.opened or WHOLE_VALUE in read:
             return value
-        return type(value), *[self._form(getattr(value, name), read[name]) for name in read]
+        return type(value), *[self._key_of(getattr(value, name), read[name]) for name in read]
 
-    def _outline(self, value: Any, read: ReadFields) -> Any:
+    def _project(self, value: Any, read: ReadFields) -> Any:
         if type(value) not in self.opened or WHOLE_VALUE in read:
             return value
-        outline = object.__new__(_make_projection_class(value.__class__))
-        object.__setattr__(outline, "_read", read)
+        projection = object.__new__(_make_projection_class(value.__class__))
+        object.__setattr__(projection, "_read", read)
         for name, inner in read.items():
-            object.__setattr__(outline, name, self._outline(getattr(value, name), inner))
-        return outline
+            object.__setattr__(projection, name, self._project(getattr(value, name), inner))
+        return projection
 
 
 @cache
 def _make_projection_class(kind: Any) -> Any:
-    def miss(outline: Any, name: str) -> NoReturn:
-        outline._read.setdefault(name if name in attrs.fields_dict(kind) else WHOLE_VALUE, {})
+    def record_missing(projection: Any, name: str) -> NoReturn:
+        projection._read.setdefault(name if name in attrs.fields_dict(kind) else WHOLE_VALUE, {})
         raise MissingFieldRead
 
-    def whole(outline: Any, *_: Any) -> NoReturn:
-        miss(outline, WHOLE_VALUE)
+    def record_whole_read(projection: Any, *_: Any) -> NoReturn:
+        record_missing(projection, WHOLE_VALUE)
 
-    methods = dict.fromkeys(("__eq__", "__ne__", "__hash__"), whole)
+    methods = dict.fromkeys(("__eq__", "__ne__", "__hash__"), record_whole_read)
     return type(
-        kind.__name__, (kind,), {**methods, "__getattr__": miss, "__dict__": property(whole)}
+        kind.__name__,
+        (kind,),
+        {**methods, "__getattr__": record_missing, "__dict__": property(record_whole_read)},
     )

@@ -55,12 +55,14 @@ class ActionFilter:
         return all(str(getattr(action, name)) in values for name, values in self.fields)
 
     def __str__(self) -> str:
-        return " ".join((self.name, *(f"{name}={','.join(of)}" for name, of in self.fields)))
+        return " ".join(
+            (self.name, *(f"{name}={','.join(values)}" for name, values in self.fields))
+        )
 
 
 @frozen
 class StateBound:
-    """A bound outside the configuration: steps after which ``of(state) > most`` are not taken."""
+    """A bound outside the configuration: no step may make ``of(state)`` exceed ``most``."""
 
     name: str
     most: int
@@ -94,7 +96,7 @@ class SearchProblem:
         """
         start = self.model.start(self.config)
         return tuple(
-            _apply_filters(rule, [some for some in self.some if some.name == rule.name])
+            _apply_filters(rule, [each for each in self.some if each.name == rule.name])
             for rule in self.model.rules
             if isinstance(rule, Rule) and rule.name not in self.without and rule.allowed(start)
         )
@@ -108,6 +110,7 @@ def _apply_filters(rule: Rule[Any], filters: list[ActionFilter]) -> Rule[Any]:
     wanted = {True} if any(choice.only for choice in filters) else set()
 
     def why_not(state: Any, action: Action) -> str | None:
+        # The action must match no excluding filter, and an ``only`` filter if there is any.
         is_taken = {choice.only for choice in filters if choice.has(action)} == wanted
         return rule.guard(state, action) if is_taken else "the action is excluded from this search"
 
@@ -148,7 +151,7 @@ class StateSpace(ABC):
 
     def after(self, places: Sequence[Any]) -> list[list[Any]]:
         """Return the successors of each state. Raises :class:`ViolationFound`."""
-        return [[then for _, then in self.steps(place)] for place in places]
+        return [[successor for _, successor in self.steps(place)] for place in places]
 
     def ask(self, places: Sequence[Any]) -> None:  # noqa: B027 (most check during a step)
         """Run the checks that apply to states, once for each. Raises :class:`ViolationFound`."""

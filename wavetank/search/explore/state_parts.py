@@ -50,7 +50,7 @@ def _get_child(value: Any, key: Any) -> Any:
 
 def _replace_children(value: Any, changes: dict[Any, Any]) -> Any:
     if isinstance(value, tuple):
-        return tuple([changes.get(at, item) for at, item in enumerate(value)])
+        return tuple([changes.get(index, item) for index, item in enumerate(value)])
     return value.update(changes) if isinstance(value, FrozenMap) else evolve(value, **changes)
 
 
@@ -70,11 +70,11 @@ class StateSplitter:
         self.cuts: SplitTree = {"state": {}, "monitors": {}, "ghosts": {}}
         for name in model.parts:
             cuts = self.cuts["state"]
-            for word in name.split("."):
-                cuts = cuts.setdefault(word, {})
+            for segment in name.split("."):
+                cuts = cuts.setdefault(segment, {})
         self._hints: dict[PartPath, tuple[tuple[TypeHint, ...], TypeHint]] = {}
 
-    def _mapped(
+    def _map_parts(
         self, value: Any, cuts: SplitTree, path: PartPath, change: Callable[[PartPath, Any], Any]
     ) -> Any:
         """Return ``value`` with ``change`` applied to each part."""
@@ -83,16 +83,16 @@ class StateSplitter:
         if not cuts:
             return change(path, value)
         keys = _child_keys(value)
-        for word in cuts:
-            if word not in keys and (word != "*" or not (keys or value in ((), FrozenMap()))):
+        for segment in cuts:
+            if segment not in keys and (segment != "*" or not (keys or value in ((), FrozenMap()))):
                 raise BadInput(
-                    f"parts of the {self.model.name} model: {self.name_of((*path, word))}: "
+                    f"parts of the {self.model.name} model: {self.name_of((*path, segment))}: "
                     f"{type(value).__name__} has no such "
-                    f"part{did_you_mean(word, map(str, keys))}; expected a field of an attrs "
+                    f"part{did_you_mean(segment, map(str, keys))}; expected a field of an attrs "
                     "class, or * for every item of a tuple or FrozenMap"
                 )
         changes = {
-            key: self._mapped(_get_child(value, key), inner, (*path, key), change)
+            key: self._map_parts(_get_child(value, key), inner, (*path, key), change)
             for key in keys
             if (inner := cuts.get(key, cuts.get("*"))) is not None
         }
@@ -102,18 +102,18 @@ class StateSplitter:
         """Return the parts of a state by path, with the frame under the empty path."""
         parts: dict[PartPath, Any] = {}
 
-        def take(path: PartPath, value: Any) -> _PartMarker:
+        def extract(path: PartPath, value: Any) -> _PartMarker:
             parts[path] = value
             if path not in self._hints:
                 self._hints[path] = _type_hints_along(place, path)
             return _PartMarker.HOLE
 
-        parts[()] = self._mapped(place, self.cuts, (), take)
+        parts[()] = self._map_parts(place, self.cuts, (), extract)
         return parts
 
     def joined(self, frame: SearchState, part: Callable[[PartPath], Any]) -> SearchState:
         """Return ``frame`` with each hole filled by ``part(path)``."""
-        place: SearchState = self._mapped(frame, self.cuts, (), lambda path, _: part(path))
+        place: SearchState = self._map_parts(frame, self.cuts, (), lambda path, _: part(path))
         return place
 
     def put(self, value: Any, path: PartPath, part: Any) -> Any:
@@ -133,7 +133,7 @@ class StateSplitter:
         removed: list[StatePart] = []
         added: list[StatePart] = []
 
-        def is_in_one_frame(
+        def diff_within_frame(
             old_value: Any, new_value: Any, cuts: SplitTree | None, path: PartPath
         ) -> bool:
             if cuts is None or _is_stored_inline(old_value) or _is_stored_inline(new_value):
@@ -147,13 +147,13 @@ class StateSplitter:
             ) != _child_keys(new_value):
                 return False
             return all(
-                is_in_one_frame(old_child, new_child, cuts.get(key, cuts.get("*")), (*path, key))
+                diff_within_frame(old_child, new_child, cuts.get(key, cuts.get("*")), (*path, key))
                 for key in keys
                 if (old_child := _get_child(old_value, key))
                 is not (new_child := _get_child(new_value, key))
             )
 
-        if is_in_one_frame(before, after, self.cuts, ()):
+        if diff_within_frame(before, after, self.cuts, ()):
             return removed, added
         return list(_changed_parts(old := self.apart(before), new := self.apart(after))), list(
             _changed_parts(new, old)
@@ -206,8 +206,8 @@ def _type_hints_along(value: Any, path: PartPath) -> tuple[tuple[TypeHint, ...],
         except NameError:  # the class is local to a function
             layout = ObjectFields(tuple((each.name, Any) for each in attrs.fields(type(value))))
         match layout:
-            case ObjectFields(of, _):
-                hint = dict(of).get(key, Any)
+            case ObjectFields(field_hints, _):
+                hint = dict(field_hints).get(key, Any)
             case MappingEntries(keys, values):
                 key_hint, hint = keys, values
             case SequenceItems(each, _):

@@ -64,7 +64,7 @@ class SymmetryPermutations:
         *,
         spot_checks: bool = False,
     ) -> None:
-        self._spot_checks, self._places = spot_checks, 0
+        self._spot_checks, self._states_counted = spot_checks, 0
         groups = [
             (each, group)
             for each in symmetries
@@ -81,9 +81,9 @@ class SymmetryPermutations:
         ]
         self.all = [Renamer(permutation_renaming(start, chosen)) for chosen in product(*choices)]
         orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
-        at = {order: number for number, order in enumerate(orders)}
+        index_of = {order: number for number, order in enumerate(orders)}
         self.composed = [
-            [at[tuple(map(_compose_permutations, one, other))] for other in orders]
+            [index_of[tuple(map(_compose_permutations, one, other))] for other in orders]
             for one in orders
         ]
         ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)
@@ -93,8 +93,11 @@ class SymmetryPermutations:
 
     def is_due(self) -> bool:
         """Return whether symmetry should be checked for the next state."""
-        self._places += 1
-        is_spot = self._places <= SPOT_CHECK_FIRST or not self._places % SPOT_CHECK_INTERVAL
+        self._states_counted += 1
+        is_spot = (
+            self._states_counted <= SPOT_CHECK_FIRST
+            or not self._states_counted % SPOT_CHECK_INTERVAL
+        )
         return is_spot or not self._spot_checks
 
     def known(self, way: Renamer, states: NamedValues) -> NamedValues:
@@ -103,7 +106,7 @@ class SymmetryPermutations:
 
 
 def _compose_permutations(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
-    return tuple(second[at] for at in first)
+    return tuple(second[index] for index in first)
 
 
 def _first_parameter_hint(function: Callable[..., Any]) -> Any:
@@ -181,7 +184,9 @@ class PermutationHashLayout:
 
     def of(self, fingerprints: Iterable[int]) -> int:
         """Pack a part's fingerprints, one per renaming, into lanes."""
-        return sum(each << 8 * PERMUTATION_HASH_BYTES * at for at, each in enumerate(fingerprints))
+        return sum(
+            each << 8 * PERMUTATION_HASH_BYTES * lane for lane, each in enumerate(fingerprints)
+        )
 
     def least(self, places: Sequence[int], at: int = 0) -> list[int]:
         """Return the smallest lane of each state. Only lanes may be stored from bit ``at`` up."""

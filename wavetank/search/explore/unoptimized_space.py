@@ -24,7 +24,7 @@ from wavetank.search.explore.symmetry import (
 
 @frozen(slots=False)
 class SearchState:
-    """A search state: the model's ``state`` and the values of ``monitors`` and ``ghosts``."""
+    """A search state: the model ``state`` and the values of ``monitors`` and ``ghosts``."""
 
     state: Any
     monitors: NamedValues
@@ -87,10 +87,10 @@ class UnoptimizedStateSpace(StateSpace):
         """
         begin_step(action)
         try:
-            moved = rule.step(place.state, action)
-            if any(bound.of(moved.state) > bound.most for bound in self.question.at_most):
+            transition = rule.step(place.state, action)
+            if any(bound.of(transition.state) > bound.most for bound in self.question.at_most):
                 return None
-            readings, findings = self.checker.read(place.readings, place.state, action, moved)
+            readings, findings = self.checker.read(place.readings, place.state, action, transition)
         except STEP_ERRORS:  # replaying the counterexample reports the exception
             raise ViolationFound(action) from None
         finally:
@@ -98,7 +98,7 @@ class UnoptimizedStateSpace(StateSpace):
         if findings:
             raise ViolationFound(action)
         self.taken.add(rule.name)
-        return SearchState(moved.state, readings.monitors, readings.ghosts)
+        return SearchState(transition.state, readings.monitors, readings.ghosts)
 
     def steps(self, place: SearchState) -> Iterator[tuple[Action, SearchState]]:
         """Yield every enabled small step, in the order of the model's rules."""
@@ -119,7 +119,7 @@ class UnoptimizedStateSpace(StateSpace):
     def look_again(self, place: SearchState) -> None:
         """Check that the data that a symmetry strips from a state has no effect."""
         if self.renamings is not None:
-            check_normalization_is_sound(self, place, lambda then: self.twins(then)[0])
+            check_normalization_is_sound(self, place, lambda successor: self.twins(successor)[0])
 
     def twins(self, place: SearchState) -> list[SearchState]:
         """Return the state under each renaming."""

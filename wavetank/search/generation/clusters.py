@@ -1,4 +1,8 @@
-"""Whole generated clusters, each with the edits that users may make to it."""
+"""Whole generated clusters, each with the edits that users may make to it.
+
+A *subject* is a function that generates clusters for one feature. A *recipe* records the choices
+that it made (see ``choices.py``).
+"""
 
 from __future__ import annotations
 
@@ -65,8 +69,10 @@ def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) ->
         draft, edits = parse_draft_and_edits(str(recipe["manifests"]))
         return GeneratedCluster(draft.to_config(), recipe, edits=edits)
     choices = Choices(recipe, source)
-    real = REAL_SUBJECTS if recipe.get("subject") in REAL_SUBJECTS else {}
-    return build_cluster_for_subject(choices.choose("subject", {**all_subjects(), **real}), choices)
+    real_subjects = REAL_SUBJECTS if recipe.get("subject") in REAL_SUBJECTS else {}
+    return build_cluster_for_subject(
+        choices.choose("subject", {**all_subjects(), **real_subjects}), choices
+    )
 
 
 def build_cluster_for_subject(subject: Subject, choices: Choices) -> GeneratedCluster:

@@ -85,21 +85,27 @@ def add_competing_pods(
     nodes = [each["metadata"]["name"] for each in draft.nodes]
     pods = []
     for number in range(1, choices.pick("pods", *counts) + 1):
-        own, spec = choices.within(f"p{number}"), plain_pod_spec()
-        request = own.pick("cpu", *cpu)
+        pod_choices, spec = choices.within(f"p{number}"), plain_pod_spec()
+        request = pod_choices.pick("cpu", *cpu)
         spec["containers"][0]["resources"] = {"requests": {"cpu": request}} if request else {}
         spec = with_random_placement_rule(
-            own, "also", other_rules, with_random_placement_rule(own, "rule", rules, spec)
+            pod_choices,
+            "also",
+            other_rules,
+            with_random_placement_rule(pod_choices, "rule", rules, spec),
         )
-        start = own.pick("start", *("pending",) * 3, "later", "later", *nodes)
+        start = pod_choices.pick("start", *("pending",) * 3, "later", "later", *nodes)
         if start in nodes and "schedulingGates" not in spec:
             spec["nodeName"] = start
-        namespace = own.pick("namespace", *("default",) * 7, "shop")
-        metadata: Manifest = {"namespace": namespace, "labels": own.choose("labels", POD_LABELS, 4)}
-        if own.flag("held", 12):
+        namespace = pod_choices.pick("namespace", *("default",) * 7, "shop")
+        metadata: Manifest = {
+            "namespace": namespace,
+            "labels": pod_choices.choose("labels", POD_LABELS, 4),
+        }
+        if pod_choices.flag("held", 12):
             metadata["finalizers"] = ["example.com/hold"]
         draft.add("Pod", f"p{number}", later=start == "later", metadata=metadata, spec=spec)
-        pods.append((own, spec))
+        pods.append((pod_choices, spec))
     draft.extend("patches", *POD_PATCHES)
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", evict=True))
     draft.emphasis |= {"apply": 3, "delete_pod": 2, "edit": 0.3, "cordon": 3, "remove_node": 3}
@@ -152,12 +158,16 @@ def add_scheduler(choices: Choices, draft: ClusterDraft, *profiles: str) -> None
     if not name:
         return
     other = choices.pick("other", "", "", "", "profile", "scheduler")
-    second = (ProfileConfig("other"),)
-    initial = choices.pick("backoff", 1, 1, 15)
-    first = SchedulerConfig(
-        (SCHEDULER_PROFILES[name], *(second if other == "profile" else ())),
-        pod_initial_backoff_seconds=initial,
-        pod_max_backoff_seconds=max(10, 3 * initial),
+    second_profiles = (ProfileConfig("other"),)
+    initial_backoff = choices.pick("backoff", 1, 1, 15)
+    main_scheduler = SchedulerConfig(
+        (SCHEDULER_PROFILES[name], *(second_profiles if other == "profile" else ())),
+        pod_initial_backoff_seconds=initial_backoff,
+        pod_max_backoff_seconds=max(10, 3 * initial_backoff),
         reports_failures=choices.flag("reports"),
     )
-    draft.extend("schedulers", first, *([SchedulerConfig(second)] if other == "scheduler" else []))
+    draft.extend(
+        "schedulers",
+        main_scheduler,
+        *([SchedulerConfig(second_profiles)] if other == "scheduler" else []),
+    )

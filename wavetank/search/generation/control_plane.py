@@ -45,8 +45,10 @@ def add_control_plane(choices: Choices, draft: ClusterDraft) -> None:
     workloads = [
         manifest_identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS
     ]
-    if workloads and (type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
+    if workloads and (patch_type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
         for kind, namespace, name in workloads:
             bodies = ({"spec": {"replicas": count}} for count in (1, 3))
             key = f"{namespace}/{name}"
-            draft.extend("patches", *(ObjectPatch(kind, key, e, type, "scale") for e in bodies))
+            draft.extend(
+                "patches", *(ObjectPatch(kind, key, e, patch_type, "scale") for e in bodies)
+            )

@@ -43,12 +43,14 @@ def device_allocation(choices: Choices, draft: ClusterDraft) -> None:
         if count := choices.pick(f"{name}.gpus", 1, 1, 2, 3, 0):
             _add_resource_slice(draft, f"gpus-{name}", _GPU, count, {"nodeName": name})
     in_zone = {"matchExpressions": [{"key": ZONE_LABEL, "operator": "In", "values": ["zone-a"]}]}
-    reach: dict[str, Manifest] = {
+    node_access: dict[str, Manifest] = {
         "all": {"allNodes": True},
         "zone": {"nodeSelector": {"nodeSelectorTerms": [in_zone]}},
     }
     if count := choices.pick("nics", 1, 2, 0):
-        _add_resource_slice(draft, "nics", _NIC, count, choices.choose("nodes.nicReach", reach))
+        _add_resource_slice(
+            draft, "nics", _NIC, count, choices.choose("nodes.nicReach", node_access)
+        )
     for name in ("gpu", "nic"):
         draft.add(
             "ResourceClaimTemplate",
@@ -81,15 +83,15 @@ def _add_resource_slice(
 
 
 def _resource_claim_spec(choices: Choices, device_class: str) -> Manifest:
-    one = {"deviceClassName": device_class}
+    request = {"deviceClassName": device_class}
     not_first = _cel_device_selector(f'device.attributes["{device_class}.example.com"].index > 0')
     requests: dict[str, Manifest] = {
-        "one": {"exactly": one},
-        "two": {"exactly": one | {"count": 2}},
-        "all": {"exactly": one | {"allocationMode": "All"}},
-        "selected": {"exactly": one | not_first},
+        "one": {"exactly": request},
+        "two": {"exactly": request | {"count": 2}},
+        "all": {"exactly": request | {"allocationMode": "All"}},
+        "selected": {"exactly": request | not_first},
         "two or one": {
-            "firstAvailable": [one | {"name": "two", "count": 2}, one | {"name": "one"}]
+            "firstAvailable": [request | {"name": "two", "count": 2}, request | {"name": "one"}]
         },
     }
     return {"devices": {"requests": [{"name": "main"} | choices.choose("request", requests, 6)]}}

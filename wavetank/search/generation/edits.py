@@ -54,8 +54,8 @@ _CHILD_KIND_BY_OWNER = {
 class UserEdit:
     """The user operations that ``make`` an edit, and those that ``revert`` it.
 
-    A patch has ``*all``, ``*first`` or ``*last`` as its key until it is
-    :func:`resolve_action_targets`.
+    A patch has ``*all``, ``*first`` or ``*last`` as its key until :func:`resolve_action_targets`
+    replaces it with the keys of existing objects.
     """
 
     make: tuple[Action, ...]
@@ -82,26 +82,27 @@ def add_edits(
 ) -> dict[int, UserEdit]:
     """Choose edits, add what they need to the draft, and return those that do something."""
     taken, original = dict(choices.taken), draft.copy()
-    offers = dict(zip(EDIT_CHOICE_NAMES, _candidate_edits(choices, draft), strict=True))
-    further = (name for name in choices.given if name[:4] == "edit" and name[4:].isdecimal())
+    candidates = dict(zip(EDIT_CHOICE_NAMES, _candidate_edits(choices, draft), strict=True))
+    extra_names = (name for name in choices.given if name[:4] == "edit" and name[4:].isdecimal())
     edits = {}
-    for number in sorted({int(name[4:]) for name in (*EDIT_CHOICE_NAMES, *further)}):
-        if text := choices.pick(f"edit{number}", None, *offers.get(f"edit{number}", ())):
+    for number in sorted({int(name[4:]) for name in (*EDIT_CHOICE_NAMES, *extra_names)}):
+        if text := choices.pick(f"edit{number}", None, *candidates.get(f"edit{number}", ())):
             parts = _parse_edit(str(text))
-            on = parts.pop("on", "all")
+            target = parts.pop("on", "all")
             variations, patches = _pop_by_prefix(parts, "then."), _pop_by_prefix(parts, "patch.")
             edited = rebuild(taken | parts) if parts else original.copy()
             for group, name in variations.items():
-                apply_variation(edited, group, name, on, is_edit=True)
+                apply_variation(edited, group, name, target, is_edit=True)
             edit = _merge_edited_draft(draft, original.objects, edited)
             for kind, name in patches.items():
-                edit = _with_patch(edit, draft, kind, name, on)
+                edit = _with_patch(edit, draft, kind, name, target)
             if edit.make:
                 edits[number] = edit
     return edits
 
 
 def _candidate_edits(choices: Choices, draft: ClusterDraft) -> list[Sequence[str | None]]:
+    """Return the options for each of :data:`EDIT_CHOICE_NAMES`, in that order."""
     changed = [
         f"{name}={json.dumps(option)}"
         for name, options in choices.options.items()
@@ -109,11 +110,13 @@ def _candidate_edits(choices: Choices, draft: ClusterDraft) -> list[Sequence[str
         for option in dict.fromkeys(options)
         if not is_same_option(option, choices.taken[name])
     ]
-    edited = [group for group in variation_groups() if group != "Node"]
-    changed += [f'vary.{group}=""' for group in edited if choices.taken.get(f"vary.{group}")] * 3
+    editable_groups = [group for group in variation_groups() if group != "Node"]
+    changed += [
+        f'vary.{group}=""' for group in editable_groups if choices.taken.get(f"vary.{group}")
+    ] * 3
     variations = [
         f'then.{group}="{name}"'
-        for group in edited
+        for group in editable_groups
         if group not in ("field", "rule")
         for name in variation_names(draft, group)
     ]
@@ -129,6 +132,7 @@ def _candidate_edits(choices: Choices, draft: ClusterDraft) -> list[Sequence[str
         for name in names
         for on in ("", " & on=last")
     ]
+    # None means no edit, so each of these is made in half of all cases.
     optional = ([*[None] * len(each), *each] for each in (variations, boundaries, patches))
     return [changed, changed, changed, *optional]
 
@@ -148,10 +152,10 @@ def _pop_by_prefix(parts: dict[str, Any], prefix: str) -> dict[str, str]:
     return {e.removeprefix(prefix): parts.pop(e) for e in list(parts) if e.startswith(prefix)}
 
 
-def _with_patch(edit: UserEdit, draft: ClusterDraft, kind: str, name: str, on: str) -> UserEdit:
+def _with_patch(edit: UserEdit, draft: ClusterDraft, kind: str, name: str, target: str) -> UserEdit:
     patches = predefined_patches()[kind][name]
     draft.extend("patches", *patches)
-    make, *revert = (PatchObject(draft.settings["patches"].index(e), f"*{on}") for e in patches)
+    make, *revert = (PatchObject(draft.settings["patches"].index(e), f"*{target}") for e in patches)
     return evolve(edit, make=(*edit.make, make), revert=(*edit.revert, *revert))
 
 

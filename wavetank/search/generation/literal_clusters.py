@@ -50,7 +50,7 @@ from wavetank.search.generation.edits import UserEdit, object_name
 from wavetank.search.generation.snapshots import START_TIME, snapshot_cases, snapshot_patch
 
 _MANIFEST_LIST_KEYS = ("nodes", "spare_nodes", "objects", "static_pods")
-_SNAPSHOT_FAILURES = 100
+_SNAPSHOT_WRITE_FAULT_LIMIT = 100
 
 
 def parse_literal_draft(text: str) -> ClusterDraft:
@@ -59,7 +59,10 @@ def parse_literal_draft(text: str) -> ClusterDraft:
 
 
 def parse_draft_and_edits(text: str) -> tuple[ClusterDraft, dict[int, UserEdit]]:
-    """Return the same, and its edits by number. Raises ``ValueError`` for an unknown key."""
+    """Return the draft that a recipe's ``manifests`` describes, and its edits by number.
+
+    Raises ``ValueError`` for an unknown key.
+    """
     data, draft = json.loads(text), ClusterDraft()
     for name in _MANIFEST_LIST_KEYS:
         getattr(draft, name).extend(_flatten_manifests(data.pop(name, [])))
@@ -75,11 +78,13 @@ def parse_draft_and_edits(text: str) -> tuple[ClusterDraft, dict[int, UserEdit]]
         cases = snapshot_cases(data.pop("snapshot"))
         kept = data.pop("cases", range(len(cases)))
         running = tuple(
-            prepare_for_storage(manifest_to_object(each)) for at in kept for each in cases[at]
+            prepare_for_storage(manifest_to_object(each)) for index in kept for each in cases[index]
         )
         draft.settings |= {"running": running, "begins": START_TIME}
         draft.settings["max_user_operations"] += len(running)
-        draft.faults |= {str(row.fault): _SNAPSHOT_FAILURES for row in request_failures(KUBE.rules)}
+        draft.faults |= {
+            str(row.fault): _SNAPSHOT_WRITE_FAULT_LIMIT for row in request_failures(KUBE.rules)
+        }
     if settings := data.pop("settings", None):
         config = from_json_data(KubeConfig, settings, "manifests", "settings")
         draft.settings |= {name: getattr(config, name) for name in settings}

@@ -152,9 +152,9 @@ def affinity_rules(labels: Manifest) -> PlacementRules:
         "other version": [host | {"mismatchLabelKeys": ["version"]}],
     }
     return {
-        f"{word} {name}": {"affinity": {field: {REQUIRED_AFFINITY_KEY: each}}}
+        f"{relation} {name}": {"affinity": {field: {REQUIRED_AFFINITY_KEY: each}}}
         for name, each in terms.items()
-        for word, field in (("away", "podAntiAffinity"), ("near", "podAffinity"))
+        for relation, field in (("away", "podAntiAffinity"), ("near", "podAffinity"))
     }
 
 

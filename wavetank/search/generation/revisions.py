@@ -58,18 +58,20 @@ def add_old_revisions(choices: Choices, draft: ClusterDraft, owner: Manifest) ->
     """
     other = deepcopy(owner)
     other["spec"]["template"]["spec"]["containers"][0]["image"] = "web:0"
-    same, old = (
+    current_data, old_data = (
         template_to_patch(manifest_to_object(each).spec.template) for each in (owner, other)
     )
     letters = choices.pick("revisions", "", "", "s", "o", "so", "os", "c", "sd", "sdo")
     for number, letter in enumerate(letters, 1):
-        hashed = hash_controller_revision(old if letter == "o" else same, int(letter == "d"))
+        hashed = hash_controller_revision(
+            old_data if letter == "o" else current_data, int(letter == "d")
+        )
         labels = {REVISION_HASH_LABEL: hashed} | ({} if letter == "c" else LABELS)
         draft.add(
             "ControllerRevision",
             f"{owner['metadata']['name']}-{hashed}",
             metadata={"labels": labels},
-            data=thaw(same if letter in "sd" else old),
+            data=thaw(current_data if letter in "sd" else old_data),
             revision=number,
         )
     draft.extend("deletions", ObjectDeletion("ControllerRevision", "default/*"))

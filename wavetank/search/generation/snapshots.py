@@ -59,18 +59,19 @@ def snapshot_patch(words: str) -> dict[str, Any]:
 
 
 def _expand_cases(
-    lines: Iterable[Any], owner: Manifest | None, pod_words: str, numbers: Iterator[int]
+    lines: Iterable[Any], owner: Manifest | None, pod_traits: str, numbers: Iterator[int]
 ) -> Iterator[list[Manifest]]:
     for line in lines:
+        # A line is plain text, or a one-item mapping from the text to its dependents.
         ((text, dependents),) = line.items() if isinstance(line, dict) else ((line, ()),)
         copies, _, pattern = text.rpartition("*")
         for number in islice(numbers, int(copies or 1)):
-            words = _pick_alternatives(pattern, Random(number)) if "|" in pattern else pattern
-            if "absent" in words.split():
+            traits = _pick_alternatives(pattern, Random(number)) if "|" in pattern else pattern
+            if "absent" in traits.split():
                 continue
-            if "kind" not in _trait_fragment(words.split()[0]):
-                words = f"pod {pod_words} {words}"
-            data = _manifest_from_traits(words, owner, number)
+            if "kind" not in _trait_fragment(traits.split()[0]):
+                traits = f"pod {pod_traits} {traits}"
+            data = _manifest_from_traits(traits, owner, number)
             yield [data, *chain(*_expand_cases(dependents, data, data.pop("pods", ""), numbers))]
 
 
@@ -80,14 +81,14 @@ def _pick_alternatives(pattern: str, random: Random) -> str:
 
 
 def _manifest_from_traits(words: str, owner: Manifest | None, number: int) -> Manifest:
-    given = re.search(r" name=(\S+)", words)
-    name = given[1] if given else f"{words.split()[0].partition('=')[0]}{number}"
+    name_match = re.search(r" name=(\S+)", words)
+    name = name_match[1] if name_match else f"{words.split()[0].partition('=')[0]}{number}"
     values = {"name": name, "app": name, "number": number, "minute": _START_TIMESTAMP // 60}
     if owner:
         kind, parent = owner["kind"], owner["metadata"]["name"]
         values |= {"owner": parent, "kind": kind, "version": KINDS[kind].api_version}
         values["app"] = owner["metadata"]["labels"]["app"]
-        values["name"] = name if given else f"{parent}-{name}"
+        values["name"] = name if name_match else f"{parent}-{name}"
     text = _traits_to_json(f"object {'owned' if owner else ''} {words}")
     data: Manifest = json.loads(Template(text).substitute(values))
     metadata = {"uid": f"uid-{data['metadata']['name']}", **data["metadata"]}
@@ -123,6 +124,7 @@ def _trait_fragment(word: str) -> Any:
     literal = value if _JSON_LITERAL_PATTERN.fullmatch(value) else json.dumps(value)
     if text:
         data = json.loads(text.replace('"$value"', literal).replace("$text", value))
+        # The key ``is`` lists the traits that this one builds on.
         return _strategic_merge(json.loads(_traits_to_json(data.pop("is", ""))), data)
     if not has_value:
         raise ValueError(f"snapshot: unknown trait {name!r}")
@@ -143,14 +145,14 @@ def _load_traits() -> dict[str, tuple[str, str]]:
     return traits
 
 
-def _strategic_merge(base: Any, more: Any, field: str = "") -> Any:
+def _strategic_merge(base: Any, patch: Any, field: str = "") -> Any:
     """Merge objects, and the items of a list that has a merge key. Concatenate other lists."""
-    if isinstance(base, dict) and isinstance(more, dict):
+    if isinstance(base, dict) and isinstance(patch, dict):
         return base | {
-            key: _strategic_merge(base.get(key), value, key) for key, value in more.items()
+            key: _strategic_merge(base.get(key), value, key) for key, value in patch.items()
         }
-    if not (isinstance(base, list) and isinstance(more, list)):
-        return more
+    if not (isinstance(base, list) and isinstance(patch, list)):
+        return patch
     if key := _MERGE_KEYS.get(field):
-        return [*_strategic_merge({e[key]: e for e in base}, {e[key]: e for e in more}).values()]
-    return base + more
+        return [*_strategic_merge({e[key]: e for e in base}, {e[key]: e for e in patch}).values()]
+    return base + patch

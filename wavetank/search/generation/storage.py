@@ -100,15 +100,15 @@ def add_storage(choices: Choices, draft: ClusterDraft, volumes: tuple[int, ...] 
         allowedTopologies=in_zone_b if any(volumes) and choices.flag("zonal", 6) else None,
     )
     for name in (f"v{number + 1}" for number in range(count)):
-        own = choices.within(name)
+        volume_choices = choices.within(name)
         spec = {
             "storageClassName": STORAGE_CLASS_NAME,
             "capacity": {"storage": "1Gi"},
             "accessModes": ("ReadWriteOnce",),
             "csi": {"driver": CSI_DRIVER, "volumeHandle": name},
         }
-        fields = _with_traits(own, {"spec": spec}, VOLUME_TRAITS)
-        draft.add("PersistentVolume", name, later=own.flag("later", 4), **fields)
+        fields = _with_traits(volume_choices, {"spec": spec}, VOLUME_TRAITS)
+        draft.add("PersistentVolume", name, later=volume_choices.flag("later", 4), **fields)
 
 
 def claim_spec() -> Manifest:
@@ -123,9 +123,9 @@ def claim_spec() -> Manifest:
 
 def add_claim(choices: Choices, draft: ClusterDraft, name: str) -> None:
     """Add a claim with any access mode, size, class or selector."""
-    own = choices.within(name)
-    fields = _with_traits(own, {"spec": claim_spec()}, CLAIM_TRAITS)
-    draft.add("PersistentVolumeClaim", name, later=own.flag("later", 6), **fields)
+    claim_choices = choices.within(name)
+    fields = _with_traits(claim_choices, {"spec": claim_spec()}, CLAIM_TRAITS)
+    draft.add("PersistentVolumeClaim", name, later=claim_choices.flag("later", 6), **fields)
 
 
 def add_claim_volume(draft: ClusterDraft, spec: Manifest, name: str = "data") -> None:

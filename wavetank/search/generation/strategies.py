@@ -100,8 +100,8 @@ def pods(name: str = "web", labels: Mapping[str, str] = _WEB_LABELS) -> st.Searc
         assume(not draft.objects)  # the pod must stand alone
         draft.add("Pod", name, **template)
 
-    found: st.SearchStrategy[Any] = _draw_objects(build)
-    return found.map(lambda objects: objects[0])
+    strategy: st.SearchStrategy[Any] = _draw_objects(build)
+    return strategy.map(lambda objects: objects[0])
 
 
 def nodes(max_count: int = 3) -> st.SearchStrategy[Sequence[Node]]:
@@ -115,8 +115,8 @@ def nodes(max_count: int = 3) -> st.SearchStrategy[Sequence[Node]]:
         add_varied_nodes(choices, draft, layouts, tuple(NODE_MANIFEST_FRAGMENTS))
         draft.objects = draft.nodes
 
-    found: st.SearchStrategy[Any] = _draw_objects(build)
-    return found
+    strategy: st.SearchStrategy[Any] = _draw_objects(build)
+    return strategy
 
 
 def policies(labels: Mapping[str, str] = _WEB_LABELS) -> st.SearchStrategy[Objects]:
@@ -170,13 +170,13 @@ def generated_clusters(*subjects: str) -> st.SearchStrategy[GeneratedCluster]:
 _default_workloads, _default_nodes = workloads, nodes
 
 
-def _validate_names(what: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
+def _validate_names(noun: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
     """Return ``names``, or all known ones if there are none. Raises ``InvalidArgument``."""
     known = list(known)
     for name in names:
         if name not in known:
             raise InvalidArgument(
-                f"unknown {what} {name!r}{did_you_mean(str(name), known)}; "
+                f"unknown {noun} {name!r}{did_you_mean(str(name), known)}; "
                 f"choose from: {', '.join(known)}"
             )
     return names or known

@@ -53,6 +53,7 @@ def combination_report(
     """Count the covered combinations of each kind, in these subjects or else in all."""
     parts: dict[Combination, list[Combination]] = defaultdict(list)
     for each in covered:
+        # A combination begins with its kind and its subject.
         parts[each[:2]].append(each[2:])
     reached: Counter[str] = Counter()
     total: Counter[str] = Counter()
@@ -88,7 +89,7 @@ def format_combinations(rows: Sequence[CombinationCoverage]) -> list[str]:
 
 def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[str]]:
     """Return a subject's values of features, the features that users edit, and its phases."""
-    random, nothing, fruitless = Random(0), CombinationTracker(), 0
+    random, empty_tracker, clusters_without_new = Random(0), CombinationTracker(), 0
     used: Counter[tuple[str, Scalar]] = Counter()
     values: set[Combination] = set()
     edited: set[str] = set()
@@ -98,7 +99,7 @@ def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[s
         if not is_cluster_feature(name):
             edited.update(str(each).partition("=")[0] for each in options if each)
             return None
-        for each in nothing.uncovered(subject, name, options):
+        for each in empty_tracker.uncovered(subject, name, options):
             values.update(value[2:] for value in value_combinations(subject, name, each))
         if name.startswith(VARIATION_PREFIX):
             return options[0]
@@ -106,9 +107,9 @@ def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[s
         used[name, option] += 1
         return option
 
-    while fruitless < MAX_CLUSTERS_WITHOUT_NEW_OPTION:
+    while clusters_without_new < MAX_CLUSTERS_WITHOUT_NEW_OPTION:
         known = len(values)
         config = build_cluster({"subject": subject}, least_used).config
         kinds.update(each.kind for each in (*config.objects, *config.edits, *config.static_pods))
-        fruitless = fruitless + 1 if len(values) == known else 0
+        clusters_without_new = clusters_without_new + 1 if len(values) == known else 0
     return values, edited, possible_phases(kinds)

@@ -51,16 +51,16 @@ def disturbances_per_phase(plane: ControlPlane, name: str, detail: str) -> set[D
 def describe_action_detail(plane: ControlPlane, action: Action) -> str:
     """Describe an action by its options and its pod's phase, without the names of objects."""
     options = ("summary", "force", "propagation", "replicas", "label")
-    words = [str(getattr(action, each)) for each in options if hasattr(action, each)]
+    parts = [str(getattr(action, each)) for each in options if hasattr(action, each)]
     process = getattr(action, "process", "")
-    words += (
+    parts += (
         KUBELET_PREFIX if process.startswith(KUBELET_PREFIX) else process,
         *getattr(action, "obj", "").split()[:1],
     )
     key = getattr(action, "pod", "") or getattr(action, "key", "")
     if key and (pod := plane.stored_object("Pod", key)):
-        words.append(phase_of(plane, pod))
-    return " ".join(filter(None, words))
+        parts.append(phase_of(plane, pod))
+    return " ".join(filter(None, parts))
 
 
 def describe_edit_detail(recipe: Recipe, number: int) -> str:
@@ -89,7 +89,10 @@ def value_combinations(subject: str, name: str, value: Scalar) -> list[Combinati
 
 
 def combinations_of(recipe: Recipe, met: Iterable[Disturbance]) -> Iterator[Combination]:
-    """Yield the combinations of a scenario. Only generated clusters have any."""
+    """Yield the combinations of a scenario, given the disturbances that it ``met``.
+
+    Only generated clusters have any.
+    """
     if not (subject := subject_of(recipe)):
         return
     features = sorted(filter(is_cluster_feature, recipe))
@@ -116,6 +119,7 @@ class CombinationTracker:
     def novelty(self, recipe: Recipe, met: Iterable[Disturbance]) -> float:
         """Return how much these disturbances would add in this cluster."""
         new = set(combinations_of(recipe, met)) - self.covered
+        # Each feature gives a triple, so triples are scaled down by the size of the recipe.
         triples = sum(each[0] == FEATURE_X_DISTURBANCE_X_PHASE for each in new)
         return sum(
             each[0] in (DETAILED_DISTURBANCE_X_PHASE, EDITED_FEATURE_X_PHASE) for each in new
@@ -133,6 +137,7 @@ class CombinationTracker:
             if not is_cluster_feature(name):
                 return option
             pairs = {(FEATURE_PAIR, subject, *sorted((name, other))) for other in features}
+            # If most of this feature's pairs are uncovered, give it another chance to be drawn.
             if is_same_option(option, options[0]) and 2 * len(pairs - self.covered) > len(pairs):
                 option = random.choice((option, random.choice(options)))
             if is_same_option(option, options[0]):

@@ -119,8 +119,8 @@ class CommandSequenceGenerator:
         """Play one phrase."""
         emphasis = self._player.cluster.emphasis
         phrases: dict[Callable[[], CommandSequence], float] = {
-            self._change: 8,
-            self._time: 2 * emphasis.get("time", 1),
+            self._event_then_pause: 8,
+            self._pass_time: 2 * emphasis.get("time", 1),
             self._edit_and_revert: 2 * bool(self._player.cluster.edits),
             self._lag: 4,
             self._missed_events: 1.5,
@@ -135,11 +135,11 @@ class CommandSequenceGenerator:
 
     def play_event(self) -> None:
         """Play one event and the work that it causes. Sometimes, time passes too."""
-        self._play(iter((self._event(), "settle", *self._sometimes_wait(0.15))))
+        self._play(iter((self._choose_event(), "settle", *self._sometimes_wait(0.15))))
 
     def disturb_request(self, sites: Counter[str]) -> None:
         """Stop at one of the requests in ``sites``, and fail it, delay it or race it."""
-        self._play(self._at_one_of(sites))
+        self._play(self._disturb_one_site(sites))
 
     def _play(self, phrase: CommandSequence) -> None:
         for command in phrase:
@@ -151,15 +151,15 @@ class CommandSequenceGenerator:
         """Choose a command. Unlike ``Random.choice``, draw no number if there is only one."""
         return self._random.choice(commands) if len(commands) > 1 else commands[0]
 
-    def _event(self) -> str:
+    def _choose_event(self) -> str:
         """Return a user operation or fault that is enabled."""
         covering, player = self._covering, self._player
         if covering is None:
             return self._random_event()[0]
 
         def novelty(event: tuple[str, str]) -> float:
-            met = disturbances_per_phase(player.run.state, event[0].split()[0], event[1])
-            return covering.novelty(player.cluster.recipe, met - player.met)
+            disturbances = disturbances_per_phase(player.run.state, event[0].split()[0], event[1])
+            return covering.novelty(player.cluster.recipe, disturbances - player.met)
 
         return max((self._random_event() for _ in range(CANDIDATE_EVENT_COUNT)), key=novelty)[0]
 
@@ -167,7 +167,7 @@ class CommandSequenceGenerator:
         """Return a command, and its detail as a disturbance."""
         player, random = self._player, self._random
         state, emphasis = player.run.state, player.cluster.emphasis
-        rows = {row.name: row for row in player.run.model.rules}
+        rules = {rule.name: rule for rule in player.run.model.rules}
         weights = {n: w * emphasis.get(n, 1) for n, w in EVENT_WEIGHTS.items()}
         while any(weights.values()):
             (name,) = random.choices(list(weights), list(weights.values()))
@@ -176,8 +176,8 @@ class CommandSequenceGenerator:
                 number = random.choice(list(player.cluster.edits))
                 verb = "revert" if f"edit {number}" in player.script else "edit"
                 return f"{verb} {number}", describe_edit_detail(player.cluster.recipe, number)
-            row = rows.get(name)
-            if row and row.allowed(state) and (actions := list(row.enabled(state))):
+            rule = rules.get(name)
+            if rule and rule.allowed(state) and (actions := list(rule.enabled(state))):
                 nth = random.randrange(len(actions))
                 return f"{name} @{nth}", describe_action_detail(state, actions[nth])
         return "settle", ""
@@ -194,11 +194,11 @@ class CommandSequenceGenerator:
         if self._random.random() < probability * self._player.cluster.emphasis.get("time", 1):
             yield self._random.choice(WAIT_COMMANDS)
 
-    def _change(self) -> CommandSequence:
-        yield self._event()
+    def _event_then_pause(self) -> CommandSequence:
+        yield self._choose_event()
         yield from self._pause()
 
-    def _time(self) -> CommandSequence:
+    def _pass_time(self) -> CommandSequence:
         yield self._random.choice(WAIT_COMMANDS)
 
     def _edit_and_revert(self) -> CommandSequence:
@@ -207,38 +207,39 @@ class CommandSequenceGenerator:
         yield from self._pause()
         yield from self._sometimes_wait(0.2)
         if self._random.random() < 0.4:
-            yield from self._change()
+            yield from self._event_then_pause()
         yield f"revert {number}"
         yield "settle"
 
-    def _informer(self) -> str:
+    def _choose_informer(self) -> str:
         streams = [s for s in self._player.run.state.streams if not s.startswith(KUBECTL)]
         is_central = [not s.startswith(KUBELET_PREFIX) and "garbage" not in s for s in streams]
+        # Prefer Pod informers, and processes other than kubelets and garbage collectors.
         weights = [
             (3 if central else 1) * (2 if "/Pod" in stream else 1)
             for stream, central in zip(streams, is_central, strict=True)
         ]
         return self._random.choices(streams, weights)[0]
 
-    def _while_held(self, lane: str) -> CommandSequence:
-        yield f"hold {lane}"
+    def _while_held(self, hold_name: str) -> CommandSequence:
+        yield f"hold {hold_name}"
         for _ in range(self._random.choice((1, 1, 2, 3))):
-            yield self._event()
+            yield self._choose_event()
             yield "settle"
         yield from self._sometimes_wait(0.25)
 
     def _lag(self) -> CommandSequence:
         """An informer, a whole process or an API server falls behind."""
-        informer, servers = self._informer(), list(self._player.run.state.servers)
-        lanes = [informer, informer, informer, informer.partition("/")[0], *servers[1:] * 3]
-        lane = self._random.choice(lanes)
-        yield from self._while_held(lane)
-        yield f"release {lane}"
+        informer, servers = self._choose_informer(), list(self._player.run.state.servers)
+        hold_names = [informer, informer, informer, informer.partition("/")[0], *servers[1:] * 3]
+        hold_name = self._random.choice(hold_names)
+        yield from self._while_held(hold_name)
+        yield f"release {hold_name}"
         yield "settle"
 
     def _missed_events(self) -> CommandSequence:
         """A watch breaks, or a process restarts, and sees only the result of some changes."""
-        informer = self._informer()
+        informer = self._choose_informer()
         process = informer.partition("/")[0]
         breaks = self._random.random() < 0.7
         command = self._one_of(WATCH_BREAKS if breaks else PROCESS_CRASHES)
@@ -251,12 +252,12 @@ class CommandSequenceGenerator:
 
     def _slow_containers(self) -> CommandSequence:
         """Containers are slow to start, stop or finish, so that pods stay in transient states."""
-        lane = self._random.choice(CONTAINER_STEP_KINDS)
-        if lane in self._player.holds:
-            yield f"release {lane}"
+        hold_name = self._random.choice(CONTAINER_STEP_KINDS)
+        if hold_name in self._player.holds:
+            yield f"release {hold_name}"
             yield "settle"
         else:
-            yield from self._while_held(lane)
+            yield from self._while_held(hold_name)
 
     def _recreate(self) -> CommandSequence:
         """An object is deleted and created again, while a cache may still hold the old one."""
@@ -265,60 +266,61 @@ class CommandSequenceGenerator:
         if not names:
             return
         name = random.choice(names)
-        lane = self._informer() if random.random() < 0.5 else ""
-        if lane:
-            yield f"hold {lane}"
+        hold_name = self._choose_informer() if random.random() < 0.5 else ""
+        if hold_name:
+            yield f"hold {hold_name}"
         policy, first = random.choice(("", "", "Orphan", "Foreground")), name.partition("#")[0]
         yield f"delete_with {first} {policy}" if policy else f"delete_object {first}"
         yield from self._pause()
         yield f"apply {name}"
         yield "settle"
-        if lane:
+        if hold_name:
             if random.random() < 0.3:
-                yield f"{self._one_of(WATCH_BREAKS)} {lane}"
-            yield f"release {lane}"
+                yield f"{self._one_of(WATCH_BREAKS)} {hold_name}"
+            yield f"release {hold_name}"
             yield "settle"
 
     def _disturbed_request(self) -> CommandSequence:
         """An event happens, and one of the requests that it causes is disturbed."""
-        yield self._event()
+        yield self._choose_event()
         preview = self._player.fork()
         preview.play("settle")
         if preview.sites and not preview.run.findings:
-            yield from self._at_one_of(preview.sites)
+            yield from self._disturb_one_site(preview.sites)
         yield "settle"
 
-    def _at_one_of(self, sites: Counter[str]) -> CommandSequence:
+    def _disturb_one_site(self, sites: Counter[str]) -> CommandSequence:
         random, limits = self._random, self._player.cluster.config.faults
-        treatments = REQUEST_FAULT_COMMANDS
-        treatments += tuple(name for name, fault in HANDLER_FAULTS.items() if limits.get(fault))
-        pairs = [(site, each) for site in sites for each in treatments]
+        faults = REQUEST_FAULT_COMMANDS
+        faults += tuple(name for name, fault in HANDLER_FAULTS.items() if limits.get(fault))
+        pairs = [(site, each) for site in sites for each in faults]
+        # Strongly prefer the pairs that were tried least.
         weights = [1 / (1 + self._tried[f"{site}:{each}"]) ** 2 for site, each in pairs]
         ((site, treatment),) = random.choices(pairs, weights)
         self._tried[f"{site}:{treatment}"] += 1
         yield f"at {site} {random.randint(1, sites[site])}"
         if treatment == "race":
-            yield self._event()
+            yield self._choose_event()
         elif treatment in PROCESS_CRASHES:
             yield from ("send", treatment)
         elif treatment in REQUEST_FAILURES:
             yield treatment
             if random.random() < 0.3:
-                yield from self._change()
+                yield from self._event_then_pause()
         else:
             yield treatment
             yield "settle"
             if random.random() < 0.8:
-                yield from self._change()
+                yield from self._event_then_pause()
             yield from self._sometimes_wait(0.2)
             yield "release"
 
     def _racing_users(self) -> CommandSequence:
         """A user's request stops inside the API server, while another event overtakes it."""
         yield f"hold {KUBECTL}"
-        yield self._event()
+        yield self._choose_event()
         yield f"{self._random.choice((*HANDLER_FAULTS, 'send'))} {KUBECTL}"
-        yield self._event()
+        yield self._choose_event()
         for _ in range(self._random.choice((0, 1, 2, 3))):
             yield f"send {KUBECTL} @1"
         yield from self._pause()

@@ -36,10 +36,10 @@ def _is_quiescent(run: Run[ControlPlane]) -> bool:
         return False
     for name, process in plane.processes.items():
         end = plane.now(process) + CONVERGED_RECOVERY_SECONDS
-        polls = not name.startswith(KUBELET_PREFIX) and any(
+        has_timer_due = not name.startswith(KUBELET_PREFIX) and any(
             when <= end for when, _ in process.later
         )
-        if polls or process.queue or process.running:
+        if has_timer_due or process.queue or process.running:
             return False
     return all(wait > CONVERGED_RECOVERY_SECONDS for wait in seconds_until_timers(plane))
 

@@ -34,9 +34,15 @@ NO_PODS_PHASE = "no pods"
 
 def possible_phases(kinds: Iterable[str]) -> set[str]:
     """Return the phases, without details, of a cluster whose manifests have these kinds."""
-    makers = {"Pod", *WORKLOAD_PHASES}.intersection(kinds)
-    own = {phase for kind in makers for phase in WORKLOAD_PHASES.get(kind, ())}
-    return {NO_PODS_PHASE, *own, *(POD_PHASES if makers - {"Namespace"} else ())}
+    kinds_with_phases = {"Pod", *WORKLOAD_PHASES}.intersection(kinds)
+    workload_phases = {
+        phase for kind in kinds_with_phases for phase in WORKLOAD_PHASES.get(kind, ())
+    }
+    return {
+        NO_PODS_PHASE,
+        *workload_phases,
+        *(POD_PHASES if kinds_with_phases - {"Namespace"} else ()),
+    }
 
 
 def current_phases(plane: ControlPlane) -> set[str]:

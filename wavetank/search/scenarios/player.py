@@ -95,7 +95,7 @@ _DELAYING_COMMANDS = ("delay", *RESPONSE_DELAYS, *HANDLER_FAULTS)
 
 @lru_cache(maxsize=4096)
 def _matches_hold_pattern(action: Action, holds: tuple[str, ...]) -> bool:
-    return any(fnmatchcase(lane, each) for each in holds for lane in _hold_names_of(action))
+    return any(fnmatchcase(name, each) for each in holds for name in _hold_names_of(action))
 
 
 def _hold_names_of(action: Action) -> tuple[str, ...]:
@@ -130,12 +130,15 @@ class ScenarioPlayer:
         self.injected: frozenset[str] = frozenset()
         self.met: frozenset[Disturbance] = frozenset()
         self.holds: tuple[str, ...] = ()
-        self._rows = {row.name: row for row in run.model.rules}
+        self._rules_by_name = {rule.name: rule for rule in run.model.rules}
         self._delayed: frozenset[tuple[str, str]] = frozenset()
         self._guards = GuardCache(run.model)
         self._order = 0
+        # The request that ``at`` has stopped before, and its site.
         self._pending: tuple[Send, str] | None = None
+        # The site pattern that ``at`` waits for, and the number of matches to go.
         self._awaited: tuple[str, int] | None = None
+        # During ``fail_once``: the fault, the site pattern and the requests that have failed.
         self._failing: tuple[Row[ControlPlane], str, set[object]] | None = None
         self._steps_left = 0
 
@@ -153,16 +156,18 @@ class ScenarioPlayer:
         if self.run.findings:
             return
         self.script, self.sites = (*self.script, command), Counter()
-        name, *words = command.split()
+        name, *args = command.split()
         pending, self._pending = self._pending, None
-        if pending and not words and self._disturb_request(name, *pending):
+        if pending and not args and self._disturb_request(name, *pending):
             return
         if handler := _COMMAND_HANDLERS.get(name):
-            handler(self, *words)
-        elif row := self._rows.get(name) or self._rows.get(stored_word(Notation.SCENARIO, name)):
-            self._act(row, words)
+            handler(self, *args)
+        elif rule := self._rules_by_name.get(name) or self._rules_by_name.get(
+            stored_word(Notation.SCENARIO, name)
+        ):
+            self._play_named_action(rule, args)
         elif name not in ("delay", STOP_COMMAND):
-            known = *_COMMAND_HANDLERS, *self._rows, STOP_COMMAND
+            known = *_COMMAND_HANDLERS, *self._rules_by_name, STOP_COMMAND
             hint = unknown_command_hint(Notation.SCENARIO, name, known)
             raise ValueError(f"unknown scenario command {command!r}{hint}")
 
@@ -184,17 +189,17 @@ class ScenarioPlayer:
 
     def _wait(self, rounds: str = "1") -> None:
         for _ in range(int(rounds)):
-            self._pass(PassTime(10))
+            self._advance_and_settle(PassTime(10))
 
     def _jump(self, seconds: str) -> None:
-        self._pass(PassTime(int(seconds)))
+        self._advance_and_settle(PassTime(int(seconds)))
 
     def _timer(self, count: str = "1") -> None:
         for _ in range(int(count)):
-            self._pass(PassUntilDue())
+            self._advance_and_settle(PassUntilDue())
 
     def _hold(self, pattern: str) -> None:
-        self._note("hold", pattern)
+        self._record_disturbance("hold", pattern)
         self.holds = (*self.holds, pattern)
 
     def _release(self, pattern: str = "") -> None:
@@ -211,7 +216,7 @@ class ScenarioPlayer:
         self._awaited = None
 
     def _fail_once(self, fault: str, site: str = "*") -> None:
-        self._failing = self._rows[fault], site, set()
+        self._failing = self._rules_by_name[fault], site, set()
         self._settle()
         self._failing = None
 
@@ -229,19 +234,19 @@ class ScenarioPlayer:
 
     def _perform_edit(self, name: str, number: int, actions: Iterable[Action]) -> None:
         plane = self.run.state
-        self._perform(actions)
+        self._take_and_send_requests(actions)
         if self.run.state is not plane:
             self.met |= disturbances_per_phase(
                 plane, name, describe_edit_detail(self.cluster.recipe, number)
             )
 
-    def _note(self, name: str, detail: str) -> None:
+    def _record_disturbance(self, name: str, detail: str) -> None:
         self.met |= disturbances_per_phase(self.run.state, name, detail)
 
-    def _perform(self, actions: Iterable[Action]) -> None:
+    def _take_and_send_requests(self, actions: Iterable[Action]) -> None:
         """Take actions. A user's requests are complete before anything else happens."""
         for action in actions:
-            self._force(action)
+            self._step_if_enabled(action)
             self._steps_left = MAX_WORK_STEPS
             while self._try(Send(KUBECTL)):
                 pass
@@ -249,7 +254,7 @@ class ScenarioPlayer:
     def _send_requests(self) -> None:
         for action in configured_requests(self.run.state):
             store = self.run.state.store
-            self._force(action)
+            self._step_if_enabled(action)
             if self.run.state.store is not store:
                 self._settle()
 
@@ -261,29 +266,29 @@ class ScenarioPlayer:
         sampler = ActionSampler(run.model, draw_swarm_weights(run.model, random, run.state))
         run_episode(run, sampler, random, int(steps), slow=random.choice((0.0, 0.3)))
 
-    def _act(self, row: Row[ControlPlane], words: list[str]) -> None:
-        nth = int(words.pop()[1:]) if words and words[-1].startswith("@") else 0
+    def _play_named_action(self, rule: Row[ControlPlane], args: list[str]) -> None:
+        nth = int(args.pop()[1:]) if args and args[-1].startswith("@") else 0
         plane = self.run.state
         actions = [
             each
-            for each in (row.possible(plane) if row.allowed(plane) else ())
-            if (not words or _action_matches_args(each, words)) and row.why_not(plane, each) is None
+            for each in (rule.possible(plane) if rule.allowed(plane) else ())
+            if (not args or _action_matches_args(each, args)) and rule.why_not(plane, each) is None
         ]
         if actions:
             action = actions[nth % len(actions)]
-            self._note(row.name, describe_action_detail(plane, action))
-            self._perform((action,))
+            self._record_disturbance(rule.name, describe_action_detail(plane, action))
+            self._take_and_send_requests((action,))
             if isinstance(action, OfNode) and stops(action, "node"):
                 self.holds = (*self.holds, f"node:{action.node}")
 
     def _disturb_request(self, name: str, send: Send, site: str) -> bool:
         """Apply a command to the request that ``at`` stopped at, and return whether it applies."""
-        row, plane = self._rows.get(name), self.run.state
+        rule, plane = self._rules_by_name.get(name), self.run.state
         program = self._program_of(send)
-        if row and issubclass(row.action, OfProcess) and stops(row.action, "process"):
-            self._force(row.action(send.process))
-        elif row and issubclass(row.action, OfProgram):
-            self._force(row.action(send.process, send.key))
+        if rule and issubclass(rule.action, OfProcess) and stops(rule.action, "process"):
+            self._step_if_enabled(rule.action(send.process))
+        elif rule and issubclass(rule.action, OfProgram):
+            self._step_if_enabled(rule.action(send.process, send.key))
         elif name != "delay":
             return False
         if name == "send":
@@ -301,18 +306,18 @@ class ScenarioPlayer:
     def _is_over(self) -> bool:
         return self._steps_left <= 0 or bool(self.run.findings)
 
-    def _pass(self, action: Action) -> None:
-        self._force(action)
+    def _advance_and_settle(self, action: Action) -> None:
+        self._step_if_enabled(action)
         self._settle()
 
     def _give_turn(self, action: CatchUp) -> None:
         """Let a process catch up, step by step if something of it is held."""
         run = self.run
-        row: Any = self._rows["catch_up"]
+        rule: Any = self._rules_by_name["catch_up"]
         if self._is_held(action):
             return
         length, before = len(run.actions), (run.state, run.readings)
-        steps, state = row.steps(run.state, action), None
+        steps, state = rule.steps(run.state, action), None
         while True:
             try:
                 with running_step(action):
@@ -322,7 +327,7 @@ class ScenarioPlayer:
                 return
             except STEP_ERRORS:
                 run.roll_back(*before, length)
-                run.take(row, action)  # reports the error as a finding
+                run.take(rule, action)  # reports the error as a finding
                 return
             if self._is_over or not self._take(small):
                 break
@@ -357,9 +362,9 @@ class ScenarioPlayer:
         self._steps_left -= 1
         if self._failing and type(action) is Send and self._fails(action, *self._failing):
             return False
-        row = self.run.model.rule_of(action)
-        assert row is not None
-        self.run.take(row, action)
+        rule = self.run.model.rule_of(action)
+        assert rule is not None
+        self.run.take(rule, action)
         return True
 
     def _fails(self, send: Send, fault: Any, site: str, failed: set[object]) -> bool:
@@ -369,10 +374,11 @@ class ScenarioPlayer:
         request = process, next(each.request for each in programs if each.name == name)
         if request not in failed and fnmatchcase(self._site_of(send), site):
             failed.add(request)
-            self._force(fault.action(send.process, send.key))
+            self._step_if_enabled(fault.action(send.process, send.key))
         return self.run.state is not plane or bool(self.run.findings)
 
-    def _force(self, action: Action) -> None:
+    def _step_if_enabled(self, action: Action) -> None:
+        """Take an action if it is enabled and no invariant is violated, regardless of holds."""
         run = self.run
         if not run.findings and why_not_enabled(run.model, run.state, action) is None:
             run.step(action)
@@ -389,13 +395,14 @@ class ScenarioPlayer:
             return action.process, action.key
         programs = self.run.state.processes[action.process].running.values()
         is_answer = isinstance(action, ReceiveAnswer)
-        able = (p for p in programs if (p.answer is not None if is_answer else not p.sent))
-        return action.process, next((each.name for each in able), "")
+        candidates = (p for p in programs if (p.answer is not None if is_answer else not p.sent))
+        return action.process, next((each.name for each in candidates), "")
 
     def _site_of(self, send: Send) -> str:
         return request_site_of(self.run.state, send)
 
     def _stops_at(self, send: Send) -> bool:
+        """Return whether ``at`` waits for this request. Otherwise, count its site."""
         site = self._site_of(send)
         if self._awaited and fnmatchcase(site, self._awaited[0]):
             pattern, nth = self._awaited
@@ -408,12 +415,12 @@ class ScenarioPlayer:
         return False
 
 
-def _action_matches_args(action: Action, words: list[str]) -> bool:
+def _action_matches_args(action: Action, args: list[str]) -> bool:
     """Return whether each word is a field's value, or is no number and part of a text field."""
     values = [str(each) for each in attrs.astuple(action, recurse=False)]  # type: ignore[arg-type]
     return all(
         word in values or (not word.isdecimal() and any(word in value for value in values))
-        for word in words
+        for word in args
     )
 
 

@@ -84,6 +84,8 @@ class ScenarioOutcome:
 
 @define
 class _CorpusEntry:
+    """A kept ``scenario``, and its ``energy``: the weight with which it is picked to mutate."""
+
     scenario: Scenario
     energy: float
 
@@ -123,13 +125,13 @@ class ScenarioSearch:
         self.rejected: Counter[str] = Counter()
         self._checker, self._random, self._adapt = checker, random, adapt
         self._take_conditions, self._is_reached = take_conditions, is_reached
-        self._yields = dict.fromkeys(subjects or all_subjects(), 1.0)
-        self._has_prepared = not subjects
+        self._subject_yields = dict.fromkeys(subjects or all_subjects(), 1.0)
+        self._uses_predefined = not subjects
         self._is_custom = has_own_checks or any(map(is_user_declared, checker.invariants))
-        self._kept: list[_CorpusEntry] = []
+        self._corpus: list[_CorpusEntry] = []
         self._tried: Counter[str] = Counter()
         self._trunk: Scenario | None = None
-        self._along_trunk: list[_PlayerCheckpoint] = []
+        self._trunk_checkpoints: list[_PlayerCheckpoint] = []
 
     def play(self, scenario: Scenario) -> ScenarioOutcome | None:
         """Play a scenario to the end of its recovery. Return None if its cluster is rejected.
@@ -144,45 +146,48 @@ class ScenarioSearch:
         start = self._start(build_cluster(scenario.recipe))
         if start is None:
             return None
-        self._trunk, self._along_trunk = scenario, self._positions(start, scenario.script)
-        return self._finish(self._along_trunk[-1])
+        self._trunk, self._trunk_checkpoints = (
+            scenario,
+            self._play_with_checkpoints(start, scenario.script),
+        )
+        return self._finish(self._trunk_checkpoints[-1])
 
     def new_branch(self, *commands: str) -> tuple[int, ScenarioOutcome]:
         """Branch from the last played scenario, with these commands or random ones.
 
         Return the number of commands before the branch, and its outcome.
         """
-        return self._new_branch(self._along_trunk, commands)
+        return self._new_branch(self._trunk_checkpoints, commands)
 
     def two_steps(self) -> list[TwoStepBranch]:
         """Return the two-step branches of the last played scenario."""
-        return list(two_step_branches([each.player for each in self._along_trunk]))
+        return list(two_step_branches([each.player for each in self._trunk_checkpoints]))
 
     def play_branch(self, at: int, commands: Sequence[str]) -> ScenarioOutcome:
         """Play commands after the first ``at`` of the last played scenario."""
-        return self._branch(self._along_trunk[at], commands)
+        return self._branch(self._trunk_checkpoints[at], commands)
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""
-        self._kept += (
+        self._corpus += (
             _CorpusEntry(each, 1.0) for each in scenarios if "session" not in each.recipe
         )
 
     def explore(self) -> Iterator[ScenarioOutcome]:
         """Yield new scenarios forever, unless ``adapt`` skips cluster after cluster."""
         misses = 0
-        while misses < len(self._yields) * 10:
-            is_fresh = not self._kept or self._random.random() < NEW_CLUSTER_SHARE
+        while misses < len(self._subject_yields) * 10:
+            is_fresh = not self._corpus or self._random.random() < NEW_CLUSTER_SHARE
             misses += 1
-            for outcome in self._fresh_turn() if is_fresh else self._mutation_turn():
+            for outcome in self._explore_new_cluster() if is_fresh else self._explore_mutations():
                 misses = 0
                 yield outcome
 
     def _start(self, cluster: GeneratedCluster) -> _PlayerCheckpoint | None:
         self._take_conditions()
         config = self._adapt(cluster.config)
-        is_forged = cluster.config.requests or cluster.config.running
-        if config is None or (is_forged and not self._is_stock(cluster, config)):
+        is_artificial = cluster.config.requests or cluster.config.running
+        if config is None or (is_artificial and not self._is_stock(cluster, config)):
             return None
         if DISABLED_CONTROLLERS_CHOICE in cluster.recipe and not self._is_stock(cluster, config):
             return self._start(build_cluster(with_all_controllers_enabled(cluster.recipe)))
@@ -196,17 +201,17 @@ class ScenarioSearch:
             if not run.findings and not run.state.processes[name].up:
                 run.step(Restart(name))
         return _PlayerCheckpoint(
-            ScenarioPlayer(run, evolve(cluster, config=run.config)), self._features()
+            ScenarioPlayer(run, evolve(cluster, config=run.config)), self._take_features()
         )
 
     def _is_stock(self, cluster: GeneratedCluster, config: Any) -> bool:
         """Return False under a user's settings or checks, which may assume an ordinary cluster."""
         return not self._is_custom and bool(config == cluster.config)
 
-    def _features(self) -> frozenset[Hashable]:
+    def _take_features(self) -> frozenset[Hashable]:
         return frozenset(self._take_conditions())
 
-    def _positions(
+    def _play_with_checkpoints(
         self, start: _PlayerCheckpoint, script: Sequence[str]
     ) -> list[_PlayerCheckpoint]:
         """Play a script, and return the position before each command and after the last."""
@@ -214,7 +219,9 @@ class ScenarioSearch:
         for command in script:
             player = positions[-1].player.fork()
             player.play(command)
-            positions.append(_PlayerCheckpoint(player, positions[-1].features | self._features()))
+            positions.append(
+                _PlayerCheckpoint(player, positions[-1].features | self._take_features())
+            )
         return positions
 
     def _branch(
@@ -230,27 +237,33 @@ class ScenarioSearch:
     ) -> tuple[int, ScenarioOutcome]:
         """Disturb a state along a script, preferably an idle one in rarely disturbed phases."""
         random, draw = self._random, self._random.random()
-        busy = [at for at, after in enumerate(positions[1:]) if after.player.sites]
-        if draw < 0.15 and busy and not commands:
-            at = max(random.choices(busy, k=2))
-            sites = positions[at + 1].player.sites
-            return at, self._branch(positions[at], (), lambda writer: writer.disturb_request(sites))
+        with_requests = [index for index, after in enumerate(positions[1:]) if after.player.sites]
+        if draw < 0.15 and with_requests and not commands:
+            index = max(random.choices(with_requests, k=2))
+            sites = positions[index + 1].player.sites
+            return index, self._branch(
+                positions[index], (), lambda generator: generator.disturb_request(sites)
+            )
         subject = positions[0].player.cluster.recipe.get("subject")
         phases = {
-            at: [f"{subject}:{each}" for each in current_phases(positions[at].player.run.state)]
-            for at in [each + 1 for each in busy] or [len(positions) - 1]
+            index: [
+                f"{subject}:{each}" for each in current_phases(positions[index].player.run.state)
+            ]
+            for index in [each + 1 for each in with_requests] or [len(positions) - 1]
         }
         weights = [1 / (3 + min(self._tried[e] for e in each)) for each in phases.values()]
-        (at,) = random.choices(list(phases), weights)
-        self._tried.update(phases[at])
+        (index,) = random.choices(list(phases), weights)
+        self._tried.update(phases[index])
         if commands:
-            return at, self._branch(positions[at], commands)
+            return index, self._branch(positions[index], commands)
 
-        def events(writer: CommandSequenceGenerator) -> None:
+        def events(generator: CommandSequenceGenerator) -> None:
             for _ in range(random.choice((1, 1, 2))):
-                writer.play_event()
+                generator.play_event()
 
-        return at, self._branch(positions[at], (), self._phrases(1) if draw < 0.35 else events)
+        return index, self._branch(
+            positions[index], (), self._phrases(1) if draw < 0.35 else events
+        )
 
     def _finish(
         self,
@@ -273,58 +286,64 @@ class ScenarioSearch:
             if not run.findings:
                 check_liveness_at_end(run, is_branch)
         run.inherit(inherited)
-        features = position.features | self._features() | player.injected
+        features = position.features | self._take_features() | player.injected
         scenario = Scenario(player.cluster.recipe, script, len(run.actions))
         self.covering.covered.update(combinations_of(scenario.recipe, player.met))
         new = features - self.seen
         if new:
             self.seen |= new
-            self._keep(_CorpusEntry(scenario, min(len(new), 9) ** 0.5))
+            # The energy grows with the number of new conditions, from 1 to 3.
+            self._add_to_corpus(_CorpusEntry(scenario, min(len(new), 9) ** 0.5))
         return ScenarioOutcome(scenario, run, features, new, player.met)
 
-    def _keep(self, entry: _CorpusEntry) -> None:
-        self._kept.append(entry)
-        if len(self._kept) > MAX_CORPUS_SIZE:
-            self._kept.remove(min(self._kept, key=lambda each: each.energy))
+    def _add_to_corpus(self, entry: _CorpusEntry) -> None:
+        self._corpus.append(entry)
+        if len(self._corpus) > MAX_CORPUS_SIZE:
+            self._corpus.remove(min(self._corpus, key=lambda each: each.energy))
 
     def _phrases(self, *counts: int) -> Callable[[CommandSequenceGenerator], None]:
-        def grow(writer: CommandSequenceGenerator) -> None:
+        def grow(generator: CommandSequenceGenerator) -> None:
             for _ in range(self._random.choice(counts)):
-                writer.play_phrase()
+                generator.play_phrase()
 
         return grow
 
-    def _fresh_turn(self) -> Iterator[ScenarioOutcome]:
+    def _explore_new_cluster(self) -> Iterator[ScenarioOutcome]:
         random, subject = self._random, ""
-        if self._has_prepared and random.random() < PREDEFINED_CLUSTER_SHARE:
+        if self._uses_predefined and random.random() < PREDEFINED_CLUSTER_SHARE:
             cluster = build_cluster(random.choice(predefined_recipes(random)))
         else:
-            weights = [0.15 + each for each in self._yields.values()]
-            (subject,) = random.choices(list(self._yields), weights)
+            # The constant keeps a chance for subjects that no longer find anything.
+            weights = [0.15 + each for each in self._subject_yields.values()]
+            (subject,) = random.choices(list(self._subject_yields), weights)
             cluster = build_cluster({"subject": subject}, self.covering.source(subject, random))
         start = self._start(cluster)
         if start is None:
             return
         order = (f"order {random.randint(1, 9)}",) if random.random() < 0.3 else ()
-        opened = self._positions(start, (*order, *random.choice(SCRIPT_PREFIXES)))[-1]
+        after_prefix = self._play_with_checkpoints(
+            start, (*order, *random.choice(SCRIPT_PREFIXES))
+        )[-1]
         inherited = found = 0
         for _ in range(RUNS_PER_TURN // 2):
-            outcome = self._finish(opened, (), self._phrases(1, 2, 3, 4), inherited)
-            inherited, found = len(opened.player.run.actions), found or bool(outcome.new)
+            outcome = self._finish(after_prefix, (), self._phrases(1, 2, 3, 4), inherited)
+            inherited, found = len(after_prefix.player.run.actions), found or bool(outcome.new)
             yield outcome
         if subject:
-            self._yields[subject] += (1 - COVERAGE_YIELD_DECAY) * (found - self._yields[subject])
+            self._subject_yields[subject] += (1 - COVERAGE_YIELD_DECAY) * (
+                found - self._subject_yields[subject]
+            )
 
-    def _mutation_turn(self) -> Iterator[ScenarioOutcome]:
+    def _explore_mutations(self) -> Iterator[ScenarioOutcome]:
         random = self._random
-        (parent,) = random.choices(self._kept, [each.energy for each in self._kept])
+        (parent,) = random.choices(self._corpus, [each.energy for each in self._corpus])
         parent.energy /= 2
         script, cluster = parent.scenario.script, build_cluster(parent.scenario.recipe)
         changes_cluster = random.random() < 0.5
         start = self._start(mutate_cluster(cluster, random) if changes_cluster else cluster)
         if start is None:
             return
-        positions = self._positions(start, script)
+        positions = self._play_with_checkpoints(start, script)
         inherited = 0
         if changes_cluster or positions[-1].player.run.findings:
             yield self._finish(positions[-1])
@@ -337,26 +356,26 @@ class ScenarioSearch:
         for _ in range(BRANCHES_PER_TURN):
             yield self._new_branch(positions)[1]
         if two_steps := list(two_step_branches([each.player for each in positions])):
-            _, at, commands = random.choice(two_steps)
-            yield self._branch(positions[at], commands)
+            _, index, commands = random.choice(two_steps)
+            yield self._branch(positions[index], commands)
 
     def _mutate_script(
         self, positions: list[_PlayerCheckpoint], script: tuple[str, ...], counted: int
     ) -> ScenarioOutcome:
         """Play one change of a script. ``counted`` actions of the original are already reported."""
         random, draw = self._random, self._random.random()
-        busy = [at for at in range(len(script)) if positions[at + 1].player.sites]
-        at = random.randint(0, len(script))
-        rest, grow = script[at:], self._phrases(1, 1, 2)
+        with_requests = [index for index in range(len(script)) if positions[index + 1].player.sites]
+        index = random.randint(0, len(script))
+        rest, grow = script[index:], self._phrases(1, 1, 2)
         if len(script) > MAX_SCRIPT_LENGTH:
-            rest = script[at + len(script) // 3 :]
-        elif draw < 0.35 and busy:
-            at = max(random.choices(busy, k=2))
-            sites = positions[at + 1].player.sites
-            rest, grow = script[at:], lambda writer: writer.disturb_request(sites)
+            rest = script[index + len(script) // 3 :]
+        elif draw < 0.35 and with_requests:
+            index = max(random.choices(with_requests, k=2))
+            sites = positions[index + 1].player.sites
+            rest, grow = script[index:], lambda generator: generator.disturb_request(sites)
         elif draw < 0.65:
-            at, rest = len(script), ()
+            index, rest = len(script), ()
         elif draw < 0.75:
-            rest = script[at + random.randint(1, 3) :]
-        inherited = min(counted, len(positions[at].player.run.actions))
-        return self._finish(positions[at], rest, grow, inherited)
+            rest = script[index + random.randint(1, 3) :]
+        inherited = min(counted, len(positions[index].player.run.actions))
+        return self._finish(positions[index], rest, grow, inherited)

@@ -100,8 +100,8 @@ class Scenario:
         """Yield what a hunt plays for a seed: its script in the varied cluster, and each branch."""
         trunk = self.varied()
         yield trunk
-        for at, commands in self.branches:
-            yield Scenario(trunk.recipe, (*self.script[:at], *commands), trunk=trunk)
+        for position, commands in self.branches:
+            yield Scenario(trunk.recipe, (*self.script[:position], *commands), trunk=trunk)
 
     def to_json(self) -> str:
         """Return the scenario as a line of a seed file."""
@@ -111,7 +111,9 @@ class Scenario:
             "on_the_second": self.on_the_second,
             "pinned": self.is_pinned,
             "vary": self.vary,
-            "branches": [f"{at}: {'; '.join(commands)}" for at, commands in self.branches],
+            "branches": [
+                f"{position}: {'; '.join(commands)}" for position, commands in self.branches
+            ],
         }
         return json.dumps(data | {name: value for name, value in optional.items() if value})
 
@@ -128,7 +130,7 @@ class Scenario:
             data.get("on_the_second", False),
             data.get("pinned", False),
             data.get("vary", {}),
-            tuple((int(at), _split_commands(script)) for at, _, script in branches),
+            tuple((int(position), _split_commands(script)) for position, _, script in branches),
         )
 
 
@@ -162,10 +164,10 @@ def _parse_yaml_seed(name: str, data: dict[str, Any]) -> Scenario:
         return f"{verb} {numbers[edit]}"
 
     def branch(text: str) -> ScriptBranch:
-        at, _, rest = text.partition(":")
-        if not at.isdecimal():
-            at, rest = str(len(script) - (script[-1:] == ("stop",))), text
-        return int(at), tuple(map(numbered, _split_commands(rest)))
+        position, _, rest = text.partition(":")
+        if not position.isdecimal():
+            position, rest = str(len(script) - (script[-1:] == ("stop",))), text
+        return int(position), tuple(map(numbered, _split_commands(rest)))
 
     script = tuple(map(numbered, _split_commands(data.pop("script", "settle"))))
     branches = tuple(map(branch, data.pop("branches", ())))
@@ -186,10 +188,14 @@ def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
     """Return the seeds that a default hunt has time for, and the others."""
     files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {EXTENDED_SEEDS_FILE})
     first = tuple(seed for path in files for seed in read_scenarios(path))
-    places = {seed: rank / len(first) for rank, seed in enumerate(first)}
+    sort_keys = {seed: rank / len(first) for rank, seed in enumerate(first)}
     for seeds in map(read_yaml_seeds, sorted(SEEDS_FOLDER.glob("written/*.yaml"))):
-        places |= {seed: YAML_SEED_SPREAD * rank / len(seeds) for rank, seed in enumerate(seeds, 1)}
-    return tuple(sorted(places, key=places.__getitem__)), tuple(read_scenarios(EXTENDED_SEEDS_FILE))
+        sort_keys |= {
+            seed: YAML_SEED_SPREAD * rank / len(seeds) for rank, seed in enumerate(seeds, 1)
+        }
+    return tuple(sorted(sort_keys, key=sort_keys.__getitem__)), tuple(
+        read_scenarios(EXTENDED_SEEDS_FILE)
+    )
 
 
 @cache
@@ -227,6 +233,6 @@ def shuffled_seeds(random: Random) -> list[Scenario]:
     shuffled: list[Scenario] = []
     for tier in seed_tiers():
         ranks = enumerate(tier, len(shuffled) // 2 + 1)
-        places = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in ranks}
-        shuffled += sorted(tier, key=places.__getitem__)
+        sort_keys = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in ranks}
+        shuffled += sorted(tier, key=sort_keys.__getitem__)
     return shuffled

@@ -65,8 +65,11 @@ def simpler_scenarios(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
         yield from _with_fewer_cases(scenario)
         return
     script = scenario.script
-    for at in reversed(range(len(script))):
-        yield evolve(scenario, script=script[:at] + script[at + 1 :]), "; ".join(script[: at + 1])
+    for index in reversed(range(len(script))):
+        yield (
+            evolve(scenario, script=script[:index] + script[index + 1 :]),
+            "; ".join(script[: index + 1]),
+        )
     for name, recipe in simpler_recipes(scenario.recipe):
         yield evolve(scenario, recipe=recipe), name
 
@@ -77,9 +80,9 @@ def _with_fewer_cases(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
     cases = data.get("cases") or [*range(len(snapshot_cases(data["snapshot"])))]
     size = len(cases)
     while size := size // 2:
-        for at in range(0, len(cases), size):
-            text = json.dumps(data | {"cases": cases[:at] + cases[at + size :]})
-            yield evolve(scenario, recipe={"manifests": text}), str(cases[at : at + size])
+        for index in range(0, len(cases), size):
+            text = json.dumps(data | {"cases": cases[:index] + cases[index + size :]})
+            yield evolve(scenario, recipe={"manifests": text}), str(cases[index : index + size])
 
 
 def simpler_recipes(recipe: Recipe) -> Iterator[tuple[str, Recipe]]:

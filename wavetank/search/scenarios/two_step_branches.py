@@ -33,16 +33,16 @@ class TwoStepBranch(NamedTuple):
 
 def two_step_branches(players: Sequence[ScenarioPlayer]) -> Iterator[TwoStepBranch]:
     """Yield the branches of a script, given its player before each command and after the last."""
-    script, at = players[-1].script, 0
+    script, start = players[-1].script, 0
     for end, command in enumerate(script, 1):
         if command.startswith(("settle", "wait", "jump", "timer")):
-            before, after, event = players[at], players[end], script[at:end]
+            before, after, event = players[start], players[end], script[start:end]
             if not any(each.startswith(("at ", "walk", "crash")) for each in event):
                 for make in _restart_branches, _blocking_branches, _staggered_branches:
                     yield from (
-                        TwoStepBranch(name, at, e) for name, e in make(before, after, event)
+                        TwoStepBranch(name, start, e) for name, e in make(before, after, event)
                     )
-            at = end
+            start = end
 
 
 _Branches = Iterator[tuple[str, tuple[str, ...]]]
@@ -65,17 +65,22 @@ def _blocking_branches(
     is_blocked = any(each.startswith(("unschedulable", "gated")) for each in current_phases(plane))
     if is_blocked and any(":Bind:" in site for site in after.sites):
         nodes = after.run.state.machines
-        for place, lift in _UNDO_BY_BLOCKING_COMMAND.items():
-            placed, lifted = ([f"{verb} {node}" for node in nodes] for verb in (place, lift))
-            yield "obstacle", (*event[:-1], *placed, event[-1], *lifted)
+        for block, unblock in _UNDO_BY_BLOCKING_COMMAND.items():
+            blocking, unblocking = (
+                [f"{verb} {node}" for node in nodes] for verb in (block, unblock)
+            )
+            yield "obstacle", (*event[:-1], *blocking, event[-1], *unblocking)
 
 
 def _staggered_branches(
     before: ScenarioPlayer, after: ScenarioPlayer, event: tuple[str, ...]
 ) -> _Branches:
     counts = Counter(each.kind() for each in after.run.actions[len(before.run.actions) :])
-    for lane in CONTAINER_STEP_KINDS:
-        if counts[lane] > 1 and lane not in before.holds:
+    for step_kind in CONTAINER_STEP_KINDS:
+        if counts[step_kind] > 1 and step_kind not in before.holds:
             for first in 0, 1:
-                one = f"{lane} @{first}", "settle", f"jump {STAGGER_SECONDS}"
-                yield "stagger", (f"hold {lane}", *event, *one, "release", "settle", "timer 2")
+                first_container = f"{step_kind} @{first}", "settle", f"jump {STAGGER_SECONDS}"
+                yield (
+                    "stagger",
+                    (f"hold {step_kind}", *event, *first_container, "release", "settle", "timer 2"),
+                )

@@ -36,12 +36,12 @@ def continue_with_timelines(
     for play in search:
         if is_spent():
             return
-        subject = _ContinuationTarget(start, search.known, is_too_long=lambda _: is_spent())
+        target = _ContinuationTarget(start, search.known, is_too_long=lambda _: is_spent())
         for step in prefix:
-            subject.schedule.note(*step)
+            target.schedule.note(*step)
         with suppress(Violated, Unfinished):
-            play(subject)
-        yield subject.run
+            play(target)
+        yield target.run
 
 
 class _ContinuationTarget(TimelineTarget):

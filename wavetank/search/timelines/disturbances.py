@@ -33,8 +33,10 @@ _USER_OPERATION_ACTIONS = frozenset(USER_OPERATIONS.values())
 @memoize_last_call
 def disturbance_rules(start: Run[Any]) -> tuple[Row[Any], ...]:
     """Return the faults and user operations that a run allows, whatever own rules add later."""
-    rows = (row for row in start.model.rules if row.fault or row.name in _USER_OPERATION_ACTIONS)
-    return tuple(row for row in rows if row.allowed(start.state))
+    rules = (
+        rule for rule in start.model.rules if rule.fault or rule.name in _USER_OPERATION_ACTIONS
+    )
+    return tuple(rule for rule in rules if rule.allowed(start.state))
 
 
 def possible_disturbances(rows: Iterable[Row[Any]], state: Any) -> list[Action]:
@@ -42,9 +44,9 @@ def possible_disturbances(rows: Iterable[Row[Any]], state: Any) -> list[Action]:
     plane = control_plane_of(state)
     return [
         action
-        for row in rows
-        if row.allowed(state)
-        for action in _actions_per_distinct_target(plane, row, state)
+        for rule in rows
+        if rule.allowed(state)
+        for action in _actions_per_distinct_target(plane, rule, state)
     ]
 
 
@@ -52,8 +54,8 @@ def request_faults(rows: Iterable[Row[Any]], state: Any, process: str) -> list[A
     """Return the enabled faults that hit the request which a process is about to send."""
     return [
         action
-        for row in request_fault_rules(rows, state)
-        for action in row.enabled(state)
+        for rule in request_fault_rules(rows, state)
+        for action in rule.enabled(state)
         if getattr(action, "process", None) == process
     ]
 
@@ -61,10 +63,10 @@ def request_faults(rows: Iterable[Row[Any]], state: Any, process: str) -> list[A
 def request_fault_rules(rows: Iterable[Row[Any]], state: Any) -> list[Row[Any]]:
     """Return the remaining faults whose effect depends on which request they hit."""
     return [
-        row
-        for row in rows
-        if (issubclass(row.action, OfProgram) or stops(row.action, "process"))
-        and row.allowed(state)
+        rule
+        for rule in rows
+        if (issubclass(rule.action, OfProgram) or stops(rule.action, "process"))
+        and rule.allowed(state)
     ]
 
 
@@ -86,15 +88,17 @@ def process_stopped_by(disturbance: object) -> str | None:
 
 
 def _actions_per_distinct_target(
-    plane: ControlPlane, row: Row[Any], state: Any
+    plane: ControlPlane, rule: Row[Any], state: Any
 ) -> Iterable[Action]:
-    actions = _rollout_actions(plane, row, state) if row.action is RollOut else row.enabled(state)
+    actions = (
+        _rollout_actions(plane, rule, state) if rule.action is RollOut else rule.enabled(state)
+    )
     if len(plane.objects("Pod")) <= MAX_DISTINCT_PODS:
         return actions
-    first: dict[Hashable, Action] = {}
+    first_by_target: dict[Hashable, Action] = {}
     for action in actions:
-        first.setdefault(_action_target_key(plane, action), action)
-    return first.values()
+        first_by_target.setdefault(_action_target_key(plane, action), action)
+    return first_by_target.values()
 
 
 def _action_target_key(plane: ControlPlane, action: Any) -> Hashable:
@@ -106,21 +110,21 @@ def _action_target_key(plane: ControlPlane, action: Any) -> Hashable:
     return owner.uid, pod.spec.node_name, pod.status.ready, astuple(action, recurse=False)[1:]
 
 
-def _rollout_actions(plane: ControlPlane, row: Row[Any], state: Any) -> Iterator[Action]:
+def _rollout_actions(plane: ControlPlane, rule: Row[Any], state: Any) -> Iterator[Action]:
     """Yield rollouts of each workload, to other versions of its own image if there are many."""
-    workloads, images = row.domains(state)
+    workloads, images = rule.domains(state)
     for name in workloads:
         workload = plane.stored_object(*parse_workload_name(name))
         if workload is None:
             continue
         chosen = list(images)
         if len(chosen) > MAX_ROLLOUT_IMAGES:
-            own = _image_repository(workload.spec.template.spec.containers[0].image)
-            chosen = [each for each in images if _image_repository(each) == own] or chosen
+            repository = _image_repository(workload.spec.template.spec.containers[0].image)
+            chosen = [each for each in images if _image_repository(each) == repository] or chosen
             bad = [each for each in chosen if each in plane.config.bad_images]
             chosen = list(dict.fromkeys((*chosen[:1], *bad[:1], *chosen)))[:MAX_ROLLOUT_IMAGES]
         actions = (RollOut(name, image) for image in chosen)
-        yield from (each for each in actions if row.why_not(state, each) is None)
+        yield from (each for each in actions if rule.why_not(state, each) is None)
 
 
 def _image_repository(image: str) -> str:

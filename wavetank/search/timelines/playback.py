@@ -1,4 +1,8 @@
-"""Plays a timeline on a subject, and finds the places for a further disturbance."""
+"""Plays a timeline on a target, and finds the points for a further disturbance.
+
+A *timeline* is a run of the fair schedule with disturbances (faults or user operations) at given
+points. ``subject`` is the :class:`TimelineTarget` that it is played on.
+"""
 
 from __future__ import annotations
 
@@ -76,10 +80,10 @@ class InjectionPoints:
         self._subject, run = subject, subject.run
         rules = request_fault_rules(subject.rules, run.state)
         self._has_request_faults = bool(rules)
-        self._fails_requests = any(issubclass(row.action, OfProgram) for row in rules)
+        self._fails_requests = any(issubclass(rule.action, OfProgram) for rule in rules)
         self._sites: Counter[str] = Counter()
-        self._count = 0
-        self._changed: SchedulePoint | None = (
+        self._steps_taken = 0
+        self._last_change: SchedulePoint | None = (
             None  # the place after the last change, until time passes
         )
         self._timer: SchedulePoint | None = None  # the last step of time, until it has an effect
@@ -88,13 +92,15 @@ class InjectionPoints:
 
     def take(self, action: Action) -> None:
         """Take the next step of the fair schedule, and record the places around it."""
-        subject, here = self._subject, SchedulePoint(self._count)
+        subject, here = self._subject, SchedulePoint(self._steps_taken)
         before, is_down = subject.run.state, bool(subject.schedule.outages.held)
         if isinstance(action, PassTime):
-            self._rest(here, is_down)
-            self._timer = SchedulePoint(self._count, is_early=True) if action.seconds > 1 else None
+            self._record_idle(here, is_down)
+            self._timer = (
+                SchedulePoint(self._steps_taken, is_early=True) if action.seconds > 1 else None
+            )
         subject.take(action)
-        self._count += 1
+        self._steps_taken += 1
         process = getattr(action, "process", None)
         if not has_cluster_changed(control_plane_of(before), control_plane_of(subject.run.state)):
             if process and self._fails_requests and not self._sites:
@@ -103,14 +109,14 @@ class InjectionPoints:
         if self._timer is not None:
             self._add(self._timer, InjectionPriority.TIMER, is_down)
             self.due[self._timer] = process or ""
-        self._timer, self._changed = None, SchedulePoint(self._count)
-        self.ranks[self._changed] = InjectionPriority.BUSY
+        self._timer, self._last_change = None, SchedulePoint(self._steps_taken)
+        self.ranks[self._last_change] = InjectionPriority.BUSY
         if isinstance(action, OfPod):
             self.has_container_steps = True
             pod = control_plane_of(before).object("Pod", action.pod)
-            self.actors[self._changed] = kubelet_process_name(pod.spec.node_name) if pod else ""
+            self.actors[self._last_change] = kubelet_process_name(pod.spec.node_name) if pod else ""
         if process:
-            self.writers[process], self.actors[self._changed] = None, process
+            self.writers[process], self.actors[self._last_change] = None, process
             if self._has_request_faults:
                 self._add_requests(before, action, here)
 
@@ -120,16 +126,16 @@ class InjectionPoints:
             self.ranks[self._last_idle] = InjectionPriority.MAIN
         self._is_recovering, self._timer = True, None
 
-    def _rest(self, here: SchedulePoint, is_down: bool) -> None:
-        if self._changed is not None:
-            del self.ranks[self._changed]
+    def _record_idle(self, here: SchedulePoint, is_down: bool) -> None:
+        if self._last_change is not None:
+            del self.ranks[self._last_change]
             self.actors.pop(here, None)
             self._add(
                 here,
                 InjectionPriority.TIMER if self._has_waited else InjectionPriority.MAIN,
                 is_down,
             )
-            self._changed, self._last_idle = None, here
+            self._last_change, self._last_idle = None, here
         elif is_down and not self._has_waited:
             self.while_down.append(here)
         self._has_waited = True
@@ -139,9 +145,9 @@ class InjectionPoints:
         if is_down:
             self.while_down.append(point)
 
-    def _add_requests(self, state: Any, turn: Action, here: SchedulePoint) -> None:
+    def _add_requests(self, state: Any, action: Action, here: SchedulePoint) -> None:
         model, has_sent = self._subject.run.model, False
-        for count, (small, done) in enumerate(model.transitions(state, turn)):
+        for count, (small, done) in enumerate(model.transitions(state, action)):
             if type(small) is Send:
                 site = request_site_of(control_plane_of(state), small)
                 self._sites[site] += 1
@@ -176,17 +182,17 @@ def play_disturbances(subject: TimelineTarget, timeline: Timeline) -> bool:
 
 def advance_to_point(subject: TimelineTarget, point: SchedulePoint) -> Action | None:
     """Follow the fair schedule to a place. Return the request that is next there, if it is one."""
-    steps = _fair_steps(subject)
+    steps = _settle_and_recovery_steps(subject)
     for action in islice(steps, point.after):
         subject.take(action)
-    following = next(steps, None) if point.is_early or point.small_steps is not None else None
-    if isinstance(following, PassTime):
-        if point.is_early and following.seconds > 1:
-            subject.take(PassTime(following.seconds - 1))
+    next_action = next(steps, None) if point.is_early or point.small_steps is not None else None
+    if isinstance(next_action, PassTime):
+        if point.is_early and next_action.seconds > 1:
+            subject.take(PassTime(next_action.seconds - 1))
             for action in subject.schedule.work():
                 subject.take(action)
-    elif following is not None and point.small_steps is not None:
-        transitions = subject.run.model.transitions(subject.run.state, following)
+    elif next_action is not None and point.small_steps is not None:
+        transitions = subject.run.model.transitions(subject.run.state, next_action)
         *before, request = (small for small, _ in islice(transitions, point.small_steps + 1))
         for action in before:
             subject.take(action)
@@ -243,19 +249,24 @@ def settle_and_recover(
     """Let the effects play out, heal the faults, and let the recovery play out."""
     subject.schedule.order = order
     take = subject.take if places is None else places.take
-    for action in _fair_steps(subject, places):
+    for action in _settle_and_recovery_steps(subject, places):
         take(action)
 
 
 def settle_and_recover_briefly(subject: TimelineTarget) -> None:
     """Like :func:`settle_and_recover`, but keep the recovery brief unless a deadline is pending."""
-    for action in _fair_steps(subject, is_brief=True):
+    for action in _settle_and_recovery_steps(subject, is_brief=True):
         subject.take(action)
 
 
-def _fair_steps(
+def _settle_and_recovery_steps(
     subject: TimelineTarget, places: InjectionPoints | None = None, is_brief: bool = False
 ) -> Iterator[Action]:
+    """Yield the fair schedule's steps until the effects have played out, then heal the faults.
+
+    The recovery after healing plays out too. With ``is_brief``, it runs for ``HEARTBEAT_SECONDS``
+    only, unless a deadline is pending.
+    """
     schedule = subject.schedule
     yield from schedule.play_out(subject.waits_until)
     if places is not None:

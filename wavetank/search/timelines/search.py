@@ -112,6 +112,7 @@ class TimelineCoverage:
     @property
     def is_complete(self) -> bool:
         """Whether the search played every timeline."""
+        # Unary plus drops the counts that are not positive.
         return not +self.left
 
     def describe(self) -> str:
@@ -123,19 +124,20 @@ class TimelineCoverage:
         if not count and not self.left[SearchStage.SINGLES]:
             return "the undisturbed run; no disturbance is possible"
         if self.left[SearchStage.SINGLES]:
-            singles = f"{self._share(SearchStage.SINGLES, count)} single disturbances"
+            singles = f"{self._format_progress(SearchStage.SINGLES, count)} single disturbances"
         else:
             singles = f"all {count:,} single disturbances" if count > 1 else "the one disturbance"
         if self.played[SearchStage.VARIATIONS] or self.left[SearchStage.VARIATIONS]:
-            singles += f" (and {self._share(SearchStage.VARIATIONS)} other timings)"
+            singles += f" (and {self._format_progress(SearchStage.VARIATIONS)} other timings)"
         if not self.played[SearchStage.PAIRS] and not self.left[SearchStage.PAIRS]:
             return singles
-        return f"{singles} and {self._share(SearchStage.PAIRS)} pairs"
+        return f"{singles} and {self._format_progress(SearchStage.PAIRS)} pairs"
 
-    def _share(self, stage: SearchStage, played: int | None = None) -> str:
+    def _format_progress(self, stage: SearchStage, played: int | None = None) -> str:
         played = self.played[stage] if played is None else played
         total = played + self.left[stage]
         if stage in self.is_estimate:
+            # An estimate is rounded to two significant digits.
             return f"{played:,} of about {max(int(float(f'{total:.2g}')), played + 1):,}"
         return f"{played:,} of {total:,}"
 
@@ -160,7 +162,7 @@ class TimelineSearch:
         self._skipped: list[tuple[tuple[float, ...], int, _InjectionSlot | Timeline]] = []
         self._unfinished: Counter[SearchStage] = Counter()
         self._coverage = TimelineCoverage()
-        self._listed: dict[tuple[SearchStage, bool, bool], list[int]] = {}
+        self._slot_sizes: dict[tuple[SearchStage, bool, bool], list[int]] = {}
         self._serial = self._openings = self._rejected_openings = 0
         self._spare_openings: deque[tuple[int, ...]] = deque()
         self._add_openings([()])
@@ -205,7 +207,7 @@ class TimelineSearch:
             elif task.left is not None:
                 left[stage] += len(task.left)
             else:
-                sizes = self._listed.get(task.shape) or [self._guess_size(task)]
+                sizes = self._slot_sizes.get(task.shape) or [self._guess_size(task)]
                 left[stage] += max(round(sum(sizes) / len(sizes)), 1)
                 is_estimate.add(stage)
         if left[SearchStage.SINGLES]:
@@ -254,7 +256,7 @@ class TimelineSearch:
         self._add_openings(others)
         if not subject.is_abandoned:
             self._coverage.played[SearchStage.SINGLES] += 1
-            self._play_and_offer(subject, InjectionPriority.MAIN)
+            self._play_and_extend(subject, InjectionPriority.MAIN)
 
     def _visit(self, subject: TimelineTarget, slot: _InjectionSlot) -> None:
         """Play the slot's next disturbance."""
@@ -289,7 +291,7 @@ class TimelineSearch:
             subject.finish(False)
         else:
             self._coverage.singles.add(disturbance)
-            self._play_and_offer(subject, slot.rank)
+            self._play_and_extend(subject, slot.rank)
 
     def _candidates(
         self, subject: TimelineTarget, slot: _InjectionSlot, request: Action | None
@@ -310,7 +312,7 @@ class TimelineSearch:
             if slot.actor is None or not is_unaffected_by_step(action, slot.actor):
                 kinds.setdefault(type(action), []).append(action)
         groups = list(kinds.values())
-        self._listed.setdefault(slot.shape, []).append(sum(map(len, groups)))
+        self._slot_sizes.setdefault(slot.shape, []).append(sum(map(len, groups)))
         if slot.stage is not SearchStage.SINGLES:
             self._random.shuffle(groups)
             for each in groups:
@@ -319,45 +321,51 @@ class TimelineSearch:
             interleave(map(iter, groups)), key=lambda e: process_stopped_by(e) != slot.due
         )
 
-    def _play_and_offer(self, subject: TimelineTarget, rank: InjectionPriority) -> None:
+    def _play_and_extend(self, subject: TimelineTarget, rank: InjectionPriority) -> None:
         """Play out a timeline of at most one disturbance, and queue those that extend it."""
-        timeline, places = self.timeline, InjectionPoints(subject)
-        settle_and_recover(subject, places=places)
+        timeline, points = self.timeline, InjectionPoints(subject)
+        settle_and_recover(subject, places=points)
         subject.finish(rank is InjectionPriority.MAIN)
         is_undisturbed = not timeline.disturbances
-        for point, own_rank in places.ranks.items():
-            where = places.actors.get(point), places.due.get(point, "")
+        for point, own_rank in points.ranks.items():
+            processes = points.actors.get(point), points.due.get(point, "")
             if is_undisturbed:
                 stage = (
                     SearchStage.SINGLES
                     if own_rank is InjectionPriority.MAIN
                     else SearchStage.VARIATIONS
                 )
-                self._add_slot(_InjectionSlot(timeline, point, own_rank, stage, *where))
+                self._add_slot(_InjectionSlot(timeline, point, own_rank, stage, *processes))
             elif self._max_disturbances > 1:
                 self._add_slot(
-                    _InjectionSlot(timeline, point, max(rank, own_rank), SearchStage.PAIRS, *where)
+                    _InjectionSlot(
+                        timeline, point, max(rank, own_rank), SearchStage.PAIRS, *processes
+                    )
                 )
         if rank is InjectionPriority.MAIN:
-            for number, each in enumerate(_timeline_variations(subject, timeline, places)):
-                self._add((SearchStage.VARIATIONS, InjectionPriority.TIMER, number), each)
+            for number, each in enumerate(_timeline_variations(subject, timeline, points)):
+                self._enqueue((SearchStage.VARIATIONS, InjectionPriority.TIMER, number), each)
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
-        """Queue openings up to the limit, and keep the rest to replace those that are rejected."""
+        """Queue openings up to the limit, and keep the rest to replace those that are rejected.
+
+        An *opening* is a combination of arguments for a machine's initializers.
+        """
         self._spare_openings.extend(picks)
         limit = min(MAX_INITIALIZER_COMBINATIONS + self._rejected_openings, MAX_CALLS_PER_RULE)
         while self._spare_openings and self._openings < limit:
             self._openings += 1
-            self._add(
+            self._enqueue(
                 (SearchStage.SINGLES, InjectionPriority.MAIN, -1),
                 Timeline(self._spare_openings.popleft()),
             )
 
     def _add_slot(self, slot: _InjectionSlot) -> None:
         draw = 0.0 if slot.stage is SearchStage.SINGLES else self._random.random()
-        self._add((slot.stage, slot.rank, slot.visits + draw - bool(slot.due)), slot)
+        # Within a stage and rank, the least visited slots and those before a timer come first.
+        self._enqueue((slot.stage, slot.rank, slot.visits + draw - bool(slot.due)), slot)
 
-    def _add(self, key: tuple[float, ...], task: _InjectionSlot | Timeline) -> None:
+    def _enqueue(self, key: tuple[float, ...], task: _InjectionSlot | Timeline) -> None:
         self._serial += 1
         heappush(self._queue, (key, self._serial, task))
 

@@ -64,7 +64,7 @@ class TimelineTarget:
         claims: Checker[Any] | None = None,
         is_too_long: Callable[[int], bool] = lambda steps: False,
     ) -> None:
-        self._run, self._known, self._claims = Run.resume(start), known, claims
+        self._run, self._step_cache, self._claims = Run.resume(start), known, claims
         self._is_too_long = is_too_long
         self.rules = disturbance_rules(start)
         self.schedule = FairSchedule(start.model, lambda: self._run.state)
@@ -79,9 +79,9 @@ class TimelineTarget:
         run, before = self._run, self._run.state
         if self._is_too_long(len(run.actions)):
             raise Unfinished
-        row = run.model.rule_of(action)
-        assert row is not None
-        self._known.take(run, row, action)
+        rule = run.model.rule_of(action)
+        assert rule is not None
+        self._step_cache.take(run, rule, action)
         if run.findings:
             raise Violated
         self.schedule.note(before, action, run.state)

@@ -48,9 +48,11 @@ class ActionSampler(Generic[W]):
 
     def __init__(self, model: Model[W], weights: Mapping[str, int] | None = None) -> None:
         if weights is None:
-            weights = {row.name: row.weight for row in model.rules}
-        self._rows = [row for row in model.rules if weights.get(row.name)]
-        self._weights = self._given = [weights[row.name] * _WEIGHT_SCALE for row in self._rows]
+            weights = {rule.name: rule.weight for rule in model.rules}
+        self._rows = [rule for rule in model.rules if weights.get(rule.name)]
+        self._weights = self._base_weights = [
+            weights[rule.name] * _WEIGHT_SCALE for rule in self._rows
+        ]
         self._sums = list(accumulate(self._weights)) or [0]
         self._whole = self._sums[-1]
         self._state: W | None = None
@@ -58,8 +60,8 @@ class ActionSampler(Generic[W]):
 
     def begin(self, state: W) -> None:
         """Start a walk at ``state``, excluding the kinds that are no longer allowed there."""
-        rows = zip(self._rows, self._given, strict=True)
-        self._weights = [weight if row.allowed(state) else 0 for row, weight in rows]
+        weighted_rules = zip(self._rows, self._base_weights, strict=True)
+        self._weights = [weight if rule.allowed(state) else 0 for rule, weight in weighted_rules]
         self._sums, self._state = list(accumulate(self._weights)) or [0], None
 
     def draw(
@@ -72,40 +74,43 @@ class ActionSampler(Generic[W]):
         """
         if state is not self._state:
             self._state, self._listed = state, {}
-        rows, sums, listed = self._rows, self._sums, self._listed
+        rules, sums, enumerated = self._rows, self._sums, self._listed
         total, remaining = self._whole, sums[-1]
         tries: dict[int, int] = {}
         rejections, misses = -1.0, 0
         while remaining and (rejections := rejections + total / remaining) < most:
             point = int(random() * remaining)
             kind = bisect(sums, point)
-            row = rows[kind]
-            if kind not in listed:
+            rule = rules[kind]
+            if kind not in enumerated:
                 attempts = tries[kind] = tries.get(kind, 0) + 1
-                if row.fault is not None and not row.allowed(state):
-                    listed[kind] = _NOTHING_ENABLED
+                if rule.fault is not None and not rule.allowed(state):
+                    enumerated[kind] = _NOTHING_ENABLED
                     continue
-                domains = row.domains(state)
+                domains = rule.domains(state)
                 size = 1
                 for values in domains:
                     size *= len(values)
+                # Keep sampling while that has cost less than enumerating the kind would.
                 if size > attempts * (
-                    ACTIONS_PER_SAMPLE if row.candidates is None else CANDIDATES_PER_SAMPLE
+                    ACTIONS_PER_SAMPLE if rule.candidates is None else CANDIDATES_PER_SAMPLE
                 ):
-                    action = _sample_action(row, domains, random)
-                    if action is not None and row.why_not(state, action) is None:
-                        return (row, action), rejections
+                    action = _sample_action(rule, domains, random)
+                    if action is not None and rule.why_not(state, action) is None:
+                        return (rule, action), rejections
                     continue
-                actions = list(row.enabled(state)) if size else []
+                actions = list(rule.enabled(state)) if size else []
+                # Scale the kind's weight by the fraction of its actions that are enabled, rounding
+                # up.
                 weight = -(-self._weights[kind] * min(len(actions), size) // (size or 1))
-                listed[kind] = weight, actions
-            weight, enabled = listed[kind]
+                enumerated[kind] = weight, actions
+            weight, enabled = enumerated[kind]
             if sums[kind] - point <= weight:
-                return (row, enabled[int(random() * len(enabled))]), rejections
+                return (rule, enabled[int(random() * len(enabled))]), rejections
             misses += 1
             if not misses % _MISSES_BEFORE_REWEIGHT:
                 weights = self._weights.copy()
-                for kind, (weight, _) in listed.items():
+                for kind, (weight, _) in enumerated.items():
                     weights[kind] = weight
                 sums = list(accumulate(weights))
                 remaining = sums[-1]
@@ -113,7 +118,7 @@ class ActionSampler(Generic[W]):
 
 
 def _sample_action(
-    row: Row[W], domains: Sequence[Sequence[Any]], random: Callable[[], float]
+    rule: Row[W], domains: Sequence[Sequence[Any]], random: Callable[[], float]
 ) -> Action | None:
     """Return a random action of this kind, enabled or not; None if an open domain is empty."""
     chosen: list[Any] = []
@@ -123,4 +128,4 @@ def _sample_action(
             if not values:
                 return None
         chosen.append(values[int(random() * len(values))])
-    return row.action(*chosen)
+    return rule.action(*chosen)

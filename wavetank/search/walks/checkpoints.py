@@ -37,7 +37,8 @@ _NUMBER_PATTERN = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
 class Checkpoint(Generic[W]):
     """A checkpoint: a ``run`` after its ``disturbances``, about to take ``step``.
 
-    ``held`` lists the delayed lanes, as in :class:`DelayScheduler`.
+    ``held`` lists the delayed lanes, as in :class:`DelayScheduler`. A lane is a stream of steps
+    that is delayed as a unit, such as one watch.
     """
 
     run: Run[W]
@@ -84,13 +85,15 @@ class CheckpointStore(Generic[W]):
         stored.
         """
         for label in said:
-            place = _site_key_of_label(label)
-            known = self._kept.get(place)
+            site = _site_key_of_label(label)
+            known = self._kept.get(site)
             extra_depth = -1 if known is None else depth - known.depth
+            # A shallower checkpoint always replaces the stored one; the deeper it is, the less
+            # often.
             if extra_depth < 0 or self._random.random() < REPLACE_PROBABILITY ** (
                 1 + 2 * extra_depth
             ):
-                yield place
+                yield site
 
     def keep(self, place: str, moment: Checkpoint[W]) -> None:
         """Store ``moment`` as the checkpoint for its site."""
@@ -98,7 +101,7 @@ class CheckpointStore(Generic[W]):
             self.halve()
         self._kept[place] = moment
         self._news.add(place)
-        self._weigh(place)
+        self._update_weight(place)
 
     def news(self) -> list[tuple[str, Checkpoint[W]]]:
         """Return the sites that received a checkpoint since the last call, with the checkpoints."""
@@ -109,16 +112,16 @@ class CheckpointStore(Generic[W]):
         """Draw a checkpoint, favouring shallow and rarely drawn ones. The store must not be
         empty.
         """
-        (place,) = self._random.choices(list(self._weights), list(self._weights.values()))
-        self._turns[place] = self._turns.get(place, 0) + 1
-        self._weigh(place)
-        return self._kept[place]
+        (site,) = self._random.choices(list(self._weights), list(self._weights.values()))
+        self._turns[site] = self._turns.get(site, 0) + 1
+        self._update_weight(site)
+        return self._kept[site]
 
     def some(self, count: int) -> list[Checkpoint[W]]:
         """Sample ``count`` checkpoints, favouring shallow ones, without counting them as drawn."""
         kept = list(self._kept.values())
         return self._random.choices(kept, [1 / max(1, each.depth) ** 2 for each in kept], k=count)
 
-    def _weigh(self, place: str) -> None:
-        cost = (1 + self._turns.get(place, 0)) * max(0.5, self._kept[place].depth)
-        self._weights[place] = 1 / (cost * cost)
+    def _update_weight(self, site: str) -> None:
+        cost = (1 + self._turns.get(site, 0)) * max(0.5, self._kept[site].depth)
+        self._weights[site] = 1 / (cost * cost)

@@ -45,9 +45,11 @@ def encode_actions(model: Model[Any], actions: Sequence[Action]) -> EncodedActio
 
 def corpus_sequences(corpus: Corpus, model: Model[Any], config: Any) -> Iterator[list[Action]]:
     """Yield the sequences of a configuration, the most recently reached target first."""
-    shelf = corpus.get(corpus_key(model, config), {}) if corpus else {}
-    for way in [way for ways in reversed(shelf.values()) for way in ways]:
-        yield decode_actions(model, way)
+    by_target = corpus.get(corpus_key(model, config), {}) if corpus else {}
+    for sequence in [
+        sequence for sequences in reversed(by_target.values()) for sequence in sequences
+    ]:
+        yield decode_actions(model, sequence)
 
 
 def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:
@@ -65,17 +67,19 @@ def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:
 
 def merge_corpora(older: Corpus, newer: Corpus) -> Corpus:
     """Return the union of two corpora, without changing either."""
-    whole = dict(older)
-    for name, shelf in newer.items():
-        both = whole[name] = dict(older.get(name, {}))
-        for goal, ways in shelf.items():
-            known = [*both.get(goal, ()), *ways]
+    merged = dict(older)
+    for name, by_target in newer.items():
+        merged_targets = merged[name] = dict(older.get(name, {}))
+        for target, sequences in by_target.items():
+            known = [*merged_targets.get(target, ()), *sequences]
             shortest = min(known, key=len)
-            both[goal] = [
+            merged_targets[target] = [
                 shortest,
-                *[way for way in known if way != shortest][1 - SEQUENCES_PER_TARGET :],
+                *[sequence for sequence in known if sequence != shortest][
+                    1 - SEQUENCES_PER_TARGET :
+                ],
             ]
-    return whole
+    return merged
 
 
 def read_corpus(folder: Path, model_name: str) -> Corpus:
@@ -91,10 +95,12 @@ def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
         check_format_version(
             data.get("version", IMPLICIT_FORMAT_VERSION), CORPUS_VERSION, str(path)
         )
-        shelf: dict[str, list[EncodedActions]] = data["ways"]
-        items = (item for ways in shelf.values() for way in ways for item in way)
+        by_target: dict[str, list[EncodedActions]] = data["ways"]
+        items = (
+            item for sequences in by_target.values() for sequence in sequences for item in sequence
+        )
         if data["format"] == CORPUS_FORMAT_NAME and all(isinstance(item, dict) for item in items):
-            return {present_name(goal): ways for goal, ways in shelf.items()}
+            return {present_name(target): sequences for target, sequences in by_target.items()}
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except (ValueError, LookupError, TypeError, AttributeError):
@@ -104,11 +110,11 @@ def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
 
 def write_corpus(folder: Path, corpus: Corpus) -> None:
     """Merge a corpus into the files of ``folder``, each atomically. Raises ``BadInput``."""
-    for name, shelf in corpus.items():
+    for name, by_target in corpus.items():
         path = folder / f"{name}.corpus"
-        both = merge_corpora(
-            {name: _read_corpus_file(path)} if path.exists() else {}, {name: shelf}
+        merged = merge_corpora(
+            {name: _read_corpus_file(path)} if path.exists() else {}, {name: by_target}
         )
-        ways = {released_name(goal): each for goal, each in both[name].items()}
+        ways = {released_name(target): each for target, each in merged[name].items()}
         data = {"format": CORPUS_FORMAT_NAME, "version": CORPUS_VERSION, "ways": ways}
         replace_file(path, json.dumps(data) + "\n")

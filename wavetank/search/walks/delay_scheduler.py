@@ -118,13 +118,13 @@ class ActionClassifier(Generic[W]):
             if recovery != self._last[0]:  # hashing actions is slow, and the list rarely changes
                 common = dict.fromkeys([each for each in recovery if type(each) not in self.rare])
                 repairs = [each for each in recovery if type(each) in self.repairs]
-                self._last = recovery, self._described(common), self._described(repairs)
+                self._last = recovery, self._work_items(common), self._work_items(repairs)
             if len(self._rounds) >= MAX_CACHED_ROUNDS:
                 self._rounds.clear()
             known = self._rounds[id(actions)] = self._last[1], self._last[2], actions
         return known[0], known[1]
 
-    def _described(self, actions: Iterable[Action]) -> _WorkItems:
+    def _work_items(self, actions: Iterable[Action]) -> _WorkItems:
         return [self._entries.get(each) or self._add_entry(each) for each in actions]
 
     def _add_entry(self, action: Action) -> _WorkItem:
@@ -164,6 +164,7 @@ class DelayScheduler(Generic[W]):
         self._priorities: dict[int, float] | None = (
             {} if random.random() < REORDER_PROBABILITY else None
         )
+        # ``bool()`` is False, so this condition never stops the run.
         self._until: Callable[[], bool] = bool
         self._most = 0
         self._is_over = False
@@ -206,33 +207,33 @@ class DelayScheduler(Generic[W]):
         self._most, self._until = most, until
         self._is_over = bool(self.run.findings) or self.made == most
         while True:
-            self._come_to_rest()
+            self._run_until_idle()
             if self._is_over or not self.held or self._random.random() >= patience:
                 self._until = bool  # ends a reference cycle, which would keep the run in memory
                 return not self._is_over and not self.held
-            self._let_go(self._random.choice(list(self.held)))
+            self._release_lane(self._random.choice(list(self.held)))
 
-    def _let_go(self, lane: Action) -> None:
+    def _release_lane(self, lane: Action) -> None:
         """Release a lane. Its queued steps run in order, or sometimes in random order."""
         del self.held[lane]
         if self._random.random() < REORDER_PROBABILITY:
-            self._go_around()
+            self._bypass_delayed_steps()
 
     def moment(self) -> Checkpoint[W]:
         """Return a checkpoint of the current position."""
         return Checkpoint(Run.resume(self.run), self.disturbances, tuple(self.held.items()))
 
-    def _come_to_rest(self) -> None:
-        self._blocked, detours = set(), 0
+    def _run_until_idle(self) -> None:
+        self._blocked, bypasses = set(), 0
         while not self._is_over:
-            usual, rare = self._round()
-            made = self.made
-            self._try_all(rare)
-            while self._try_all(usual):
+            usual, repairs = self._round()
+            steps_before = self.made
+            self._run_enabled_work(repairs)
+            while self._run_enabled_work(usual):
                 pass
-            if self._blocked and detours < MAX_BYPASS_ATTEMPTS and not self._is_over:
-                detours += self._go_around()
-            if self.made == made:
+            if self._blocked and bypasses < MAX_BYPASS_ATTEMPTS and not self._is_over:
+                bypasses += self._bypass_delayed_steps()
+            if self.made == steps_before:
                 return
 
     def _round(self) -> tuple[_WorkItems, _WorkItems]:
@@ -243,8 +244,8 @@ class DelayScheduler(Generic[W]):
             usual = sorted(usual, key=lambda it: priorities.setdefault(it[0], chance()))
         return usual, repairs
 
-    def _try_all(self, work: _WorkItems) -> bool:
-        made, run, alone, disabled_in = self.made, self.run, self.alone, self._disabled_in
+    def _run_enabled_work(self, work: _WorkItems) -> bool:
+        steps_before, run, alone, disabled_in = self.made, self.run, self.alone, self._disabled_in
         for number, action, row, actor in work:
             if self._is_over:
                 break
@@ -255,11 +256,11 @@ class DelayScheduler(Generic[W]):
                 self._make(row, action)
             else:
                 disabled_in[number] = state
-        return self.made > made
+        return self.made > steps_before
 
-    def _go_around(self) -> bool:
+    def _bypass_delayed_steps(self) -> bool:
         """Run individually the small steps that a schedule would take after a delayed step."""
-        made = self.made
+        steps_before = self.made
         for row in list(self._roles.parts.values()):
             actions = list(row.enabled(self.run.state))
             self._random.shuffle(actions)
@@ -267,7 +268,7 @@ class DelayScheduler(Generic[W]):
                 for _ in range(MAX_BYPASS_ATTEMPTS):
                     if not self._try(action):
                         break
-        return self.made > made
+        return self.made > steps_before
 
     def _try(self, action: Action) -> bool:
         if self._is_over or (self.alone and actor_of(action) != self.alone):
@@ -281,7 +282,9 @@ class DelayScheduler(Generic[W]):
         """Take an enabled action; return whether it ran to completion."""
         self._roles.work.add(row.action)
         if not isinstance(row, Rule):
-            return not (self._blocked and action in self._blocked) and self._make_all(row, action)
+            return not (self._blocked and action in self._blocked) and self._run_schedule(
+                row, action
+            )
         if self._is_held(row, action):
             return False
         run = self.run
@@ -298,15 +301,15 @@ class DelayScheduler(Generic[W]):
 
     def _note(self, step: Action, lane: str, state: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
-        moments, observed = self._pool.moments, self.run.observed
+        checkpoints, observed = self._pool.moments, self.run.observed
         labels = [self._cause + lane] if self._met.get(lane) == 1 else []
         if len(observed) > 1:
             labels.append(observed[-1].sentence())
-        for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
+        for site in checkpoints.places_for(labels, len(self.disturbances) + len(self.held)):
             held = tuple(self.held.items())
             before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
             before.run.roll_back(state, readings)
-            moments.keep(place, before)
+            checkpoints.keep(site, before)
 
     def hold(self, step: Action) -> None:
         """Delay this step's whole lane, or only the step itself so that others overtake it."""
@@ -317,17 +320,18 @@ class DelayScheduler(Generic[W]):
         if self.alone:
             return actor_of(action) != self.alone
         if self.held and (lane := lane_of(action)) in self.held:
-            only = self.held[lane]
-            return only is None or action in (only, lane)
+            delayed_step = self.held[lane]
+            return delayed_step is None or action in (delayed_step, lane)
         label = self._lane = (_labels.get(id(action)) or _cache_lane_label(action))[0]
-        met = self._met[label] = self._met.get(label, 0) + 1
+        visits = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
-        if self._random.random() * met >= chance:
+        # The n-th step of a lane since the last disturbance is delayed with probability chance / n.
+        if self._random.random() * visits >= chance:
             return False
         self.hold(action)
         return True
 
-    def _make_all(self, row: Schedule[W], action: Action) -> bool:
+    def _run_schedule(self, row: Schedule[W], action: Action) -> bool:
         """Run a schedule's small steps. If they complete, record only the compound action."""
         run = self.run
         length, before = len(run.actions), (run.state, run.readings)
@@ -337,9 +341,9 @@ class DelayScheduler(Generic[W]):
         while not run.findings:
             begin_step(action)
             try:
-                small = steps.send(state)  # type: ignore[arg-type]
-                part = rule_of(small)
-                is_enabled = row.sure or run.model.why_not(run.state, small) is None
+                small_step = steps.send(state)  # type: ignore[arg-type]
+                part = rule_of(small_step)
+                is_enabled = row.sure or run.model.why_not(run.state, small_step) is None
             except StopIteration:
                 break
             except STEP_ERRORS:
@@ -352,7 +356,7 @@ class DelayScheduler(Generic[W]):
                 break
             if isinstance(part, Rule):
                 parts[part.action] = part
-            if self._is_over or not self._make(part, small):
+            if self._is_over or not self._make(part, small_step):
                 self._blocked.add(action)
                 return False
             state = run.state

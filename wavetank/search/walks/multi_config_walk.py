@@ -52,6 +52,8 @@ class StrategyMix:
     - ``recovery_share``: recovery actions per step, besides those of the phases that paced runs
       trigger.
     - ``rounds``: fair rounds until the system is operational, for example has a leader.
+    - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
+      configurations.
     - ``kept_states``: the limit on the states stored for all configurations together, or None.
     """
 
@@ -76,7 +78,7 @@ in a row, which the plain walk provides.
 def strategy_mix_of(model: Model[Any]) -> StrategyMix:
     """Return the work division for a model. A user-defined model gets only the plain walk."""
     names = {component.name for component in model.components}
-    return next((pace for name, pace in STRATEGY_MIXES.items() if name in names), StrategyMix())
+    return next((mix for name, mix in STRATEGY_MIXES.items() if name in names), StrategyMix())
 
 
 def generate_runs(
@@ -85,14 +87,14 @@ def generate_runs(
     """Yield plain and paced runs in one configuration forever. They share ``pool``."""
     model = checker.model
     is_small = len(getattr(config, "objects", ())) <= MAX_PACED_OBJECTS
-    pace = strategy_mix_of(model) if is_small else StrategyMix()
+    mix = strategy_mix_of(model) if is_small else StrategyMix()
     paced: Iterator[Run[W]] | None = None
-    paced_budget = -pace.paced * pace.plain_first
+    paced_budget = -mix.paced * mix.plain_first
     for run in generate_episodes(model, config, checker, random, pool):
-        paced_budget += pace.paced * (len(run.actions) - run.inherited)
+        paced_budget += mix.paced * (len(run.actions) - run.inherited)
         yield run
         while paced_budget > 0:
-            paced = paced or iter(PacedWalk(Run(model, config, checker), pool, random, pace.rounds))
+            paced = paced or iter(PacedWalk(Run(model, config, checker), pool, random, mix.rounds))
             paced_run = next(paced)
             paced_budget -= 1 + len(paced_run.actions) - paced_run.inherited
             yield paced_run
@@ -118,17 +120,19 @@ class MultiConfigWalk(Generic[W]):
         self._checker, self._model, self._corpus = checker, checker.model, corpus or {}
         self._pools: list[tuple[Any, RunPool[W]]] = []
         self._kept_states = kept_states or strategy_mix_of(self._model).kept_states
-        alone = len(configs) == 1
+        is_single_config = len(configs) == 1
         failures = () if swarm is None else request_failures(self._model.rules)
         faults = tuple(str(row.fault) for row in failures)
-        waiting = (
+        max_waiting = (
             MAX_CHECKPOINT_SITES
             if kept_states is None
             else min(MAX_CHECKPOINT_SITES, kept_states // 4)
         )
-        self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random, waiting)
+        self._failures: RequestFailureInjector[W] = RequestFailureInjector(
+            faults, random, max_waiting
+        )
         self._walks = [
-            self._walk(config, random if alone else Random(random.getrandbits(32)))
+            self._walk(config, random if is_single_config else Random(random.getrandbits(32)))
             for config in configs
         ]
         if swarm is not None:

@@ -4,8 +4,8 @@ A plain random walk uses up its user operations and faults in the first steps, b
 which leaves little but clock ticks for the rest of the run. This driver applies them one at a time,
 in five kinds of run:
 
-- *alone*: a single disturbance.
-- *haste*: user operations in quick succession.
+- *single*: a single disturbance (a user operation, a fault or the passing of time).
+- *burst*: user operations in quick succession.
 - *episode*: a mix of user operations, faults and time.
 - *race*: one step of an earlier run is delayed, as in Sun et al., "Automatic reliability testing
   for cluster management controllers", OSDI 2022.
@@ -88,7 +88,7 @@ SAME_ACTOR_PROBABILITY = 0.5
 
 
 class PacedWalk(Generic[W]):
-    """An endless iterable of runs from ``start``, each stopped at its end or its first finding.
+    """An endless iterable of runs from ``start``, each stopped at its end or first finding.
 
     The runs share the coverage targets in ``pool`` with other walks, and get a recovery where it
     may reveal a violation. ``rounds`` is the number of recovery rounds before the initial state
@@ -98,25 +98,29 @@ class PacedWalk(Generic[W]):
     def __init__(self, start: Run[W], pool: RunPool[W], random: Random, rounds: int = 0) -> None:
         self._start, self._pool, self._random = start, pool, random
         self._roles, self._rounds = ActionClassifier(start), rounds
-        self._rows = [row for row in start.model.rules if row.weight and row.allowed(start.state)]
-        self._clocks = [row for row in self._rows if row.action in self._roles.clocks]
-        self._possible: set[str] = set()
+        self._rows = [
+            rule for rule in start.model.rules if rule.weight and rule.allowed(start.state)
+        ]
+        self._clocks = [rule for rule in self._rows if rule.action in self._roles.clocks]
+        self._enabled_kinds: set[str] = set()
         self._doubts: Counter[tuple[str, ...]] = Counter()
 
     def __iter__(self) -> Iterator[Run[W]]:
         random, pool = self._random, self._pool
-        work = DelayScheduler(Checkpoint(self._start), self._roles, pool, random)
-        self._look_around(work.run)
-        work.go_on(until=lambda: work.made % 5 == 0 and self._look_around(work.run))
+        scheduler = DelayScheduler(Checkpoint(self._start), self._roles, pool, random)
+        self._record_enabled_kinds(scheduler.run)
+        scheduler.go_on(
+            until=lambda: scheduler.made % 5 == 0 and self._record_enabled_kinds(scheduler.run)
+        )
         for _ in range(self._rounds):
-            work.tick()
-            work.go_on(until=lambda: self._look_around(work.run))
-        warm = Run.resume(self._start if work.run.findings else work.run)
-        self._look_around(warm)
-        yield work.run
-        alone = self._each_alone(warm)
+            scheduler.tick()
+            scheduler.go_on(until=lambda: self._record_enabled_kinds(scheduler.run))
+        converged_run = Run.resume(self._start if scheduler.run.findings else scheduler.run)
+        self._record_enabled_kinds(converged_run)
+        yield scheduler.run
+        single_runs = self._single_disturbance_runs(converged_run)
         while True:
-            yield from islice(alone, 1)
+            yield from islice(single_runs, 1)
             draw = random.random()
             if draw < RESUME_FROM_TARGET_SHARE and pool.runs:
                 run = pool.draw()[0]
@@ -124,109 +128,120 @@ class PacedWalk(Generic[W]):
                 yield self._episode(Checkpoint(run, others))
             else:
                 yield self._episode(
-                    Checkpoint(self._start if draw > 1 - COLD_START_SHARE else warm)
+                    Checkpoint(self._start if draw > 1 - COLD_START_SHARE else converged_run)
                 )
-            yield self._haste(self._start if random.random() < 0.5 else warm)
+            yield self._burst_run(self._start if random.random() < 0.5 else converged_run)
             for _ in range(RACES_PER_EPISODE if pool.moments else 0):
                 yield from self._races(pool.moments.draw())
-                for moment in pool.moments.some(SOLO_RUNS_PER_RACE):
-                    if actor_of(moment.step) in self._roles.workers:
-                        yield self._solo(moment)
+                for checkpoint in pool.moments.some(SOLO_RUNS_PER_RACE):
+                    if actor_of(checkpoint.step) in self._roles.workers:
+                        yield self._solo(checkpoint)
 
-    def _each_alone(self, warm: Run[W]) -> Iterator[Run[W]]:
+    def _single_disturbance_runs(self, converged_run: Run[W]) -> Iterator[Run[W]]:
         """Yield one run for each distinct disturbance of the converged state."""
-        rows = (row for row in self._rows if row.action not in self._roles.work)
-        disturbances = [(row, action) for row in rows for action in row.enabled(warm.state)]
+        rows = (rule for rule in self._rows if rule.action not in self._roles.work)
+        disturbances = [
+            (rule, action) for rule in rows for action in rule.enabled(converged_run.state)
+        ]
         self._random.shuffle(disturbances)
-        for row, action in {disturbance_key(each[1]): each for each in disturbances}.values():
-            work = DelayScheduler(Checkpoint(warm), self._roles, self._pool, self._random)
-            work.disturb(row, action)
-            self._look_around(work.run)
-            yield self._ended(work, MAX_WORK_STEPS)
+        for rule, action in {disturbance_key(each[1]): each for each in disturbances}.values():
+            scheduler = DelayScheduler(
+                Checkpoint(converged_run), self._roles, self._pool, self._random
+            )
+            scheduler.disturb(rule, action)
+            self._record_enabled_kinds(scheduler.run)
+            yield self._ended(scheduler, MAX_WORK_STEPS)
 
-    def _haste(self, start: Run[W]) -> Run[W]:
+    def _burst_run(self, start: Run[W]) -> Run[W]:
         """Apply a few user operations in quick succession, mostly of one kind, then converge."""
         random = self._random
-        work = DelayScheduler(Checkpoint(start), self._roles, self._pool, random)
+        scheduler = DelayScheduler(Checkpoint(start), self._roles, self._pool, random)
         kinds, pause = self._kinds(faults=False), random.choice(STEPS_BETWEEN_DISTURBANCES[1:])
         for _ in range(1 + random.choice(BURST_SIZES)):
-            if self._disturb(work, random.choice((kinds, kinds, kinds[::-1]))):
-                work.go_on(most=random.randint(pause // 2, pause))
-        return self._ended(work, MAX_WORK_STEPS)
+            if self._disturb(scheduler, random.choice((kinds, kinds, kinds[::-1]))):
+                scheduler.go_on(most=random.randint(pause // 2, pause))
+        return self._ended(scheduler, MAX_WORK_STEPS)
 
-    def _races(self, moment: Checkpoint[W]) -> Iterator[Run[W]]:
+    def _races(self, checkpoint: Checkpoint[W]) -> Iterator[Run[W]]:
         """Yield runs in which one step is delayed while everything else continues.
 
         Before the step is released, one of these happens: nothing more, time passes, faults hit the
         step's actor, or other disturbances occur.
         """
         random = self._random
-        work = DelayScheduler(moment, self._roles, self._pool, random)
-        assert moment.step is not None
+        scheduler = DelayScheduler(checkpoint, self._roles, self._pool, random)
+        assert checkpoint.step is not None
         if random.random() < LATE_DELAY_PROBABILITY:
-            work.go_on(0.0, random.randint(1, STEPS_FOR_MOST_COMPONENTS))
-        work.hold(moment.step)
-        work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
-        waiting = work.moment()
-        if work.made:
-            yield self._ended(work, random.choice(REACTION_STEP_LIMITS))
+            scheduler.go_on(0.0, random.randint(1, STEPS_FOR_MOST_COMPONENTS))
+        scheduler.hold(checkpoint.step)
+        scheduler.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
+        waiting = scheduler.moment()
+        if scheduler.made:
+            yield self._ended(scheduler, random.choice(REACTION_STEP_LIMITS))
         if waiting.run.findings:
             return
-        repeated = [row for row in self._rows if row.action in map(type, moment.disturbances)]
+        repeated = [
+            rule for rule in self._rows if rule.action in map(type, checkpoint.disturbances)
+        ]
         others = random.choice((repeated, self._kinds(faults=False), self._kinds(faults=True)))
-        faults = [row for row in self._rows if row.fault]
-        for kinds, victim in ((self._clocks, None), (faults, moment.step), (others, None)):
-            work = DelayScheduler(waiting, self._roles, self._pool, random)
+        faults = [rule for rule in self._rows if rule.fault]
+        for kinds, victim in ((self._clocks, None), (faults, checkpoint.step), (others, None)):
+            scheduler = DelayScheduler(waiting, self._roles, self._pool, random)
             for _ in range(1 if kinds is self._clocks else random.choice(BURST_SIZES)):
-                if self._disturb(work, random.sample(kinds, len(kinds)), victim):
-                    work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
-            if work.made:
-                yield self._ended(work, STEPS_FOR_ONE_COMPONENT)
+                if self._disturb(scheduler, random.sample(kinds, len(kinds)), victim):
+                    scheduler.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
+            if scheduler.made:
+                yield self._ended(scheduler, STEPS_FOR_ONE_COMPONENT)
 
-    def _solo(self, moment: Checkpoint[W]) -> Run[W]:
+    def _solo(self, checkpoint: Checkpoint[W]) -> Run[W]:
         """Run one worker on its stale view while time passes and faults hit it."""
         random = self._random
-        work = DelayScheduler(moment, self._roles, self._pool, random)
-        work.alone = actor_of(moment.step)
-        faults = [row for row in self._rows if row.fault]
+        scheduler = DelayScheduler(checkpoint, self._roles, self._pool, random)
+        scheduler.alone = actor_of(checkpoint.step)
+        faults = [rule for rule in self._rows if rule.fault]
         for _ in range(1 + random.choice(BURST_SIZES)):
-            work.go_on(0.0, random.choice((0, 1, 2, STEPS_FOR_ONE_COMPONENT)))
+            scheduler.go_on(0.0, random.choice((0, 1, 2, STEPS_FOR_ONE_COMPONENT)))
             random.shuffle(faults)
-            if random.random() < 0.4 or not self._disturb(work, faults, moment.step):
-                self._disturb(work, self._clocks)
-        work.go_on(0.0, STEPS_FOR_ONE_COMPONENT)
-        return work.run
+            if random.random() < 0.4 or not self._disturb(scheduler, faults, checkpoint.step):
+                self._disturb(scheduler, self._clocks)
+        scheduler.go_on(0.0, STEPS_FOR_ONE_COMPONENT)
+        return scheduler.run
 
     def _ended(self, work: DelayScheduler[W], most: int) -> Run[W]:
         """Release the delayed lanes, take at most ``most`` small steps, and return the run."""
         if work.go_on(most=most):
-            self._doubt(work.run)
+            self._maybe_check_recovery(work.run)
         return work.run
 
-    def _look_around(self, run: Run[W]) -> bool:
-        """Record the kinds enabled here, so that no run waits for a kind that is never enabled."""
-        for row in self._rows:
-            if row.name not in self._possible and any(row.enabled(run.state)):
-                self._possible.add(row.name)
+    def _record_enabled_kinds(self, run: Run[W]) -> bool:
+        """Record the kinds enabled here, so that no run waits for a kind that is never enabled.
+
+        Always return False, so that it can be an ``until`` callback that never stops the run.
+        """
+        for rule in self._rows:
+            if rule.name not in self._enabled_kinds and any(rule.enabled(run.state)):
+                self._enabled_kinds.add(rule.name)
         return False
 
     def _kinds(self, *, faults: bool) -> list[Row[W]]:
         """Sample a few kinds of fault, or of user operation (any other action but work or time)."""
         others = self._roles.work | self._roles.clocks
         rows = [
-            row
-            for row in self._rows
-            if row.name in self._possible and row.action not in others and bool(row.fault) == faults
+            rule
+            for rule in self._rows
+            if rule.name in self._enabled_kinds
+            and rule.action not in others
+            and bool(rule.fault) == faults
         ]
-        weights = [row.weight for row in rows]
+        weights = [rule.weight for rule in rows]
         return rows and self._random.choices(
             rows, weights, k=self._random.choice(DISTURBANCE_KIND_COUNTS)
         )
 
-    def _episode(self, moment: Checkpoint[W]) -> Run[W]:
+    def _episode(self, checkpoint: Checkpoint[W]) -> Run[W]:
         random = self._random
-        work = DelayScheduler(
-            moment, self._roles, self._pool, random, random.choice(DELAY_PROBABILITIES)
+        scheduler = DelayScheduler(
+            checkpoint, self._roles, self._pool, random, random.choice(DELAY_PROBABILITIES)
         )
         operations, faults = self._kinds(faults=False), self._kinds(faults=True)
         clocks = self._clocks
@@ -239,23 +254,23 @@ class PacedWalk(Generic[W]):
             (operations, faults, clocks), shares, k=random.choice(DISTURBANCE_COUNTS)
         ):
             random.shuffle(kinds)
-            if kinds and self._pause(work, kinds[0]):
-                self._doubt(work.run)
-            if work.run.findings:
-                return work.run
+            if kinds and self._pause(scheduler, kinds[0]):
+                self._maybe_check_recovery(scheduler.run)
+            if scheduler.run.findings:
+                return scheduler.run
             if kinds is clocks and random.random() < FAIR_TIME_PROBABILITY:
                 for _ in range(random.choice(FAIR_ROUND_COUNTS) - 1):
-                    work.tick()
-                    work.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
-                work.tick()
-            elif not self._disturb(work, kinds) and kinds is not clocks:
+                    scheduler.tick()
+                    scheduler.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
+                scheduler.tick()
+            elif not self._disturb(scheduler, kinds) and kinds is not clocks:
                 kinds += self._kinds(faults=kinds is faults)
-                self._disturb(work, kinds)
-        self._look_around(work.run)
-        return self._ended(work, random.choice((STEPS_FOR_MOST_COMPONENTS, MAX_WORK_STEPS)))
+                self._disturb(scheduler, kinds)
+        self._record_enabled_kinds(scheduler.run)
+        return self._ended(scheduler, random.choice((STEPS_FOR_MOST_COMPONENTS, MAX_WORK_STEPS)))
 
     def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
-        """Run work until ``row`` is due and enabled; return True if the system converged first."""
+        """Run work until ``rule`` is due and enabled; return True if the system converged first."""
         began, steps = (
             work.made,
             self._random.randint(0, self._random.choice(STEPS_BETWEEN_DISTURBANCES)),
@@ -272,28 +287,28 @@ class PacedWalk(Generic[W]):
         return converged and work.made > began
 
     def _disturb(
-        self, work: DelayScheduler[W], kinds: list[Row[W]], whom: Action | None = None
+        self, scheduler: DelayScheduler[W], kinds: list[Row[W]], victim: Action | None = None
     ) -> bool:
-        """Apply an action of the first enabled kind; with ``whom``, only to that step's actor."""
-        for row in () if work.run.findings else kinds:
-            actions = list(row.enabled(work.run.state))
-            if whom is not None:
-                actor = actor_of(whom)
+        """Apply an action of the first enabled kind; with ``victim``, only to that step's actor."""
+        for rule in () if scheduler.run.findings else kinds:
+            actions = list(rule.enabled(scheduler.run.state))
+            if victim is not None:
+                actor = actor_of(victim)
                 actions = [each for each in actions if actor_of(each) == actor]
             elif (
-                work.last is not None
-                and row.fault
+                scheduler.last is not None
+                and rule.fault
                 and self._random.random() < SAME_ACTOR_PROBABILITY
             ):
                 actions = [
-                    each for each in actions if actor_of(each) == actor_of(work.last)
+                    each for each in actions if actor_of(each) == actor_of(scheduler.last)
                 ] or actions
             if actions:
-                work.disturb(row, self._random.choice(actions))
+                scheduler.disturb(rule, self._random.choice(actions))
                 return True
         return False
 
-    def _doubt(self, run: Run[W]) -> None:
+    def _maybe_check_recovery(self, run: Run[W]) -> None:
         """Run a recovery phase if an ``eventually`` invariant does not hold in a converged state.
 
         The more often the same invariants were checked this way, the less likely another check is.

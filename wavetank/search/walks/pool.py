@@ -47,7 +47,7 @@ class RunPool(Generic[W]):
         self._random = random
         self._visits: dict[Invariant, float] = {}
         self._drawn: Counter[tuple[Invariant, ...]] = Counter()
-        self._askers: dict[Invariant, Checker[W]] = {}
+        self._target_checkers: dict[Invariant, Checker[W]] = {}
 
     def size(self) -> int:
         """Return the number of stored states, including the checkpoints."""
@@ -117,7 +117,7 @@ class RunPool(Generic[W]):
 
     def is_in(self, situation: Invariant, run: Run[W]) -> bool:
         """Return whether the run's current state satisfies the coverage target."""
-        checker = self._askers.get(situation)
+        checker = self._target_checkers.get(situation)
         if checker is None:
-            checker = self._askers[situation] = Checker.of(run.model, (situation,))
+            checker = self._target_checkers[situation] = Checker.of(run.model, (situation,))
         return not checker.reach(evolve(run.readings, unreached=(situation,)), run.state).unreached

@@ -55,9 +55,9 @@ def draw_swarm_weights(model: Model[W], random: Random, start: W) -> dict[str, i
     weights = {}
     rules = [rule for rule in model.rules if rule.weight and rule.allowed(start)]
     for rule in rules:
-        keep = 0.5 if rule.fault or rule.weight <= MAX_RARE_WEIGHT else 0.95
+        keep_probability = 0.5 if rule.fault or rule.weight <= MAX_RARE_WEIGHT else 0.95
         scale = random.choice((1, 1, 2, 4))
-        weights[rule.name] = rule.weight * scale if random.random() < keep else 0
+        weights[rule.name] = rule.weight * scale if random.random() < keep_probability else 0
     if not any(weights.values()):
         return {rule.name: rule.weight for rule in rules}
     return weights
@@ -78,15 +78,15 @@ def run_episode(
     ``slow`` is the fraction of actions that are usually skipped; they stay the same throughout. A
     step after which ``stays`` is false is undone, unless it reached a new coverage target.
     """
-    misses_left: float = MAX_REJECTIONS_PER_STEP * length
+    rejections_left: float = MAX_REJECTIONS_PER_STEP * length
     is_slow: dict[Action, bool] = {}
     chance = random.random
     choice.begin(run.state)
     while length:
-        chosen, missed = choice.draw(run.state, chance, misses_left)
+        chosen, rejections = choice.draw(run.state, chance, rejections_left)
         if chosen is None:
             break
-        misses_left -= missed
+        rejections_left -= rejections
         if (
             (slow or stays)
             and is_slow.setdefault(chosen[1], chance() < slow)
@@ -128,7 +128,7 @@ def generate_episodes(
     pool = pool or RunPool(random)
     start = Run(model, config, checker)
     while True:
-        choice, slow = (
+        sampler, slow = (
             ActionSampler(model, draw_swarm_weights(model, random, start.state)),
             random.choice(SLOW_ACTION_SHARES),
         )
@@ -136,14 +136,14 @@ def generate_episodes(
             yield Run.resume(start)
         elif not pool.runs or random.random() < FRESH_START_SHARE:
             yield run_episode(
-                Run.resume(start), choice, random, random.choice(EPISODE_LENGTHS), pool, slow=slow
+                Run.resume(start), sampler, random, random.choice(EPISODE_LENGTHS), pool, slow=slow
             )
         else:
             run, target = pool.draw()
             stays = partial(pool.is_in, target) if random.random() < STAY_IN_TARGET_SHARE else None
             yield run_episode(
                 run,
-                choice,
+                sampler,
                 random,
                 random.choice(RESUMED_EPISODE_LENGTHS),
                 pool,

@@ -44,15 +44,15 @@ class RequestFailureInjector(Generic[W]):
         self._faults, self._random, self._max_waiting = faults, random, max_waiting
         self._turns: Counter[str] = Counter()
         self._waiting: dict[str, Checkpoint[W]] = {}
-        self._owed = 0.0
+        self._action_budget = 0.0
 
     def noting(self, runs: Iterator[Run[W]], pool: RunPool[W]) -> Iterator[Run[W]]:
         """Yield ``runs`` unchanged, queueing the request checkpoints that they add to ``pool``."""
         for run in runs:
-            self._owed += INJECTION_BUDGET_SHARE * (len(run.actions) - run.inherited)
-            for place, moment in pool.moments.news() if self._faults else ():
-                if any(self._instead(moment)):
-                    self._waiting[place] = moment
+            self._action_budget += INJECTION_BUDGET_SHARE * (len(run.actions) - run.inherited)
+            for site, checkpoint in pool.moments.news() if self._faults else ():
+                if any(self._replacement_faults(checkpoint)):
+                    self._waiting[site] = checkpoint
                 if len(self._waiting) > self._max_waiting:
                     del self._waiting[max(self._waiting, key=self._turns.__getitem__)]
             yield run
@@ -62,27 +62,27 @@ class RequestFailureInjector(Generic[W]):
 
         Tries are counted across all configurations.
         """
-        while self._owed > 0 and self._waiting:
-            place = min(reversed(self._waiting), key=self._turns.__getitem__)
-            self._turns[place] += 1
-            yield self._failed(self._waiting.pop(place))
+        while self._action_budget > 0 and self._waiting:
+            site = min(reversed(self._waiting), key=self._turns.__getitem__)
+            self._turns[site] += 1
+            yield self._failed(self._waiting.pop(site))
 
-    def _instead(self, moment: Checkpoint[W]) -> Iterator[tuple[Any, Any]]:
+    def _replacement_faults(self, checkpoint: Checkpoint[W]) -> Iterator[tuple[Any, Any]]:
         """Yield each enabled fault that can replace the checkpoint's step, with its rule."""
-        step: Any = moment.step
-        for row in moment.run.model.rules:
-            if row.fault in self._faults and row.action.__bases__ == type(step).__bases__:
-                fault = row.action(*attrs.astuple(step, recurse=False))
-                if row.why_not(moment.run.state, fault) is None:
-                    yield row, fault
+        step: Any = checkpoint.step
+        for rule in checkpoint.run.model.rules:
+            if rule.fault in self._faults and rule.action.__bases__ == type(step).__bases__:
+                fault = rule.action(*attrs.astuple(step, recurse=False))
+                if rule.why_not(checkpoint.run.state, fault) is None:
+                    yield rule, fault
 
     def _failed(self, moment: Checkpoint[W]) -> Run[W]:
         """Inject a fault, then run only the request's sender to exercise its error handling."""
-        work = DelayScheduler(
+        scheduler = DelayScheduler(
             moment, ActionClassifier(moment.run), RunPool(self._random), self._random
         )
-        work.alone = actor_of(moment.step)
-        work.disturb(*self._random.choice(list(self._instead(moment))))
-        work.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
-        self._owed -= SETUP_COST_IN_ACTIONS + work.made
-        return work.run
+        scheduler.alone = actor_of(moment.step)
+        scheduler.disturb(*self._random.choice(list(self._replacement_faults(moment))))
+        scheduler.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
+        self._action_budget -= SETUP_COST_IN_ACTIONS + scheduler.made
+        return scheduler.run

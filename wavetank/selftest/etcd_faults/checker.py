@@ -128,14 +128,14 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
     if len(stored) < 3:
         undecided.append("watches and stored data: not all members recovered after the faults")
     else:
-        record = _build_watch_history(max(stored.values(), key=len))
+        watch_history = _build_watch_history(max(stored.values(), key=len))
         violations["serializable_reads_return_consistent_snapshot"] = list(
-            _check_reads_see_past_state(lines, record)
+            _check_reads_see_past_state(lines, watch_history)
         )
         violations["etcd_acknowledged_write_is_durable"] = list(_check_durability(lines, stored))
-        violations |= _check_watches(lines, record)
+        violations |= _check_watches(lines, watch_history)
         violations["etcd_stores_match_at_same_applied_index"] = list(_check_members_agree(lines))
-    opened = [who for who, _ in entries_for_operation(lines, "watch-opened")]
+    opened = [watcher for watcher, _ in entries_for_operation(lines, "watch-opened")]
     calls = (line for line in lines if line["f"] in ("read", "write", "cas"))
     return LiveResult(
         version=header["etcd"],
@@ -186,10 +186,10 @@ def _check_linearizability(lines: Sequence[HistoryLine], undecided: list[str]) -
 
 def _build_watch_history(batches: Sequence[tuple[Event, ...]]) -> watches.WatchHistory:
     leases = {event.current.lease: 0 for batch in batches for event in batch}
-    record = watches.WatchHistory(KeySpace(leases=FrozenMap(leases)))
+    watch_history = watches.WatchHistory(KeySpace(leases=FrozenMap(leases)))
     for index, batch in enumerate(batches, 1):
-        record = record.with_request(index, build_txn(batch))
-    return record
+        watch_history = watch_history.with_request(index, build_txn(batch))
+    return watch_history
 
 
 def _observation_from_read(client: str, data: Any) -> Returned:
@@ -201,10 +201,10 @@ def _observation_from_read(client: str, data: Any) -> Returned:
 
 
 def _check_reads_see_past_state(
-    lines: Sequence[HistoryLine], record: watches.WatchHistory
+    lines: Sequence[HistoryLine], watch_history: watches.WatchHistory
 ) -> Iterator[str]:
     """Check that every read returned a past state. Linearizable reads must satisfy this too."""
-    past = record.state.past.set(1, FrozenMap())
+    past = watch_history.state.past.set(1, FrozenMap())
     for client, data in entries_for_operation(lines, "found"):
         yield from consistency.serializable_reads_return_consistent_snapshot(
             None, _observation_from_read(client, data), past
@@ -215,12 +215,12 @@ def _check_monotonic_reads(lines: Sequence[HistoryLine]) -> Iterator[str]:
     """Check that reads are monotonic, per client: different clients may be recorded out of
     order.
     """
-    shown: dict[tuple[str, int], FrozenMap[MemberId, int]] = defaultdict(FrozenMap)
+    last_revisions: dict[tuple[str, int], FrozenMap[MemberId, int]] = defaultdict(FrozenMap)
     for client, data in entries_for_operation(lines, "found"):
         if data["start"]:
             reader, read = (client, data["start"]), _observation_from_read(client, data)
-            shown[reader] = yield from consistency.serializable_reads_are_monotonic(
-                shown[reader], read
+            last_revisions[reader] = yield from consistency.serializable_reads_are_monotonic(
+                last_revisions[reader], read
             )
 
 
@@ -254,44 +254,46 @@ def _watch_observations(line: HistoryLine) -> Iterator[Observation]:
 
 
 def _check_watches(
-    lines: Sequence[HistoryLine], record: watches.WatchHistory
+    lines: Sequence[HistoryLine], watch_history: watches.WatchHistory
 ) -> dict[str, list[str]]:
     violations: dict[str, list[str]] = {monitor.__name__: [] for monitor in _WATCH_INVARIANTS}
     for line in lines:
         if line["f"] == "compacted":
-            record = record.with_request(record.index + 1, Compact(line["value"]["revision"]))
+            watch_history = watch_history.with_request(
+                watch_history.index + 1, Compact(line["value"]["revision"])
+            )
         for observation in _watch_observations(line):
             for monitor, types in _WATCH_INVARIANTS.items():
                 if isinstance(observation, types):
-                    violations[monitor.__name__] += monitor(None, observation, record)
-            record = record.after(observation)
+                    violations[monitor.__name__] += monitor(None, observation, watch_history)
+            watch_history = watch_history.after(observation)
     return violations
 
 
 def _check_leases(lines: Sequence[HistoryLine]) -> dict[str, list[str]]:
-    times, late, has_fault = LeaseTracker(LEASE_EXPIRY_SLACK), list[str](), False
+    tracker, late, has_fault = LeaseTracker(LEASE_EXPIRY_SLACK), list[str](), False
     for line in lines:
         kind, data = line["f"], line["value"]
         if line["process"] == "faults":
-            times, has_fault = times.failed_over(), kind != "heal"
+            tracker, has_fault = tracker.failed_over(), kind != "heal"
         elif kind == "unrest":
-            times = times.failed_over()
+            tracker = tracker.failed_over()
         elif kind == "calm" and not has_fault:
-            times = times.after_stable_seconds(data["seconds"])
+            tracker = tracker.after_stable_seconds(data["seconds"])
         elif kind in ("lease-granted", "lease-renewed"):
             lease, ttl = data["id"], data["ttl"]
-            times = (
-                times.granted(lease, ttl)
+            tracker = (
+                tracker.granted(lease, ttl)
                 if kind == "lease-granted"
-                else times.perhaps_renewed(lease)
+                else tracker.perhaps_renewed(lease)
             )
-            times = times.promised(lease, data["asked"] + ttl if ttl else 0)
+            tracker = tracker.promised(lease, data["asked"] + ttl if ttl else 0)
         elif kind == "lease-alive":
-            late += times.late(data["id"])
+            late += tracker.late(data["id"])
         elif kind == "lease-gone":
-            times = times.expired(data["id"], line["time"])
+            tracker = tracker.expired(data["id"], line["time"])
     return {
-        "etcd_lease_never_expires_early": list(times.early()),
+        "etcd_lease_never_expires_early": list(tracker.early()),
         "etcd_lease_expires_on_time": late,
     }
 

@@ -64,7 +64,7 @@ class RegisterClient:
         """Send a request about every ``pace`` s, on ``keys`` keys at a time, until ``over`` is
         set.
         """
-        client, incarnation, known = (
+        client, incarnation, last_values = (
             EtcdClient(self.address, REQUEST_TIMEOUT),
             0,
             dict[str, str | None](),
@@ -74,40 +74,42 @@ class RegisterClient:
             period = int((time.monotonic() - began) / KEY_ROTATION_INTERVAL)
             key = f"r{period}-{self.random.randrange(keys)}"
             process = f"{self.name}.{incarnation}"
-            incarnation += not self._one(client, process, key, known)
+            incarnation += not self._send_random_request(client, process, key, last_values)
             over.wait(self.random.uniform(0, 2 * pace))
         client.close()
 
-    def _one(
-        self, client: EtcdClient, process: str, key: str, known: dict[str, str | None]
+    def _send_random_request(
+        self, client: EtcdClient, process: str, key: str, last_values: dict[str, str | None]
     ) -> bool:
         """Send one random request. Return False if its outcome is unknown."""
-        f = self.random.choices(("write", "read", "cas", "serializable"), (4, 4, 3, 2))[0]
-        if f == "serializable":
-            self._read_locally(client, key)
+        operation = self.random.choices(("write", "read", "cas", "serializable"), (4, 4, 3, 2))[0]
+        if operation == "serializable":
+            self._read_serializable(client, key)
             return True
-        if f == "cas" and known.get(key) is None:
-            f = "read"
-        if f == "read":
-            return self._read(client, process, key, known)
-        new, old = self.notes.fresh(), known.get(key)
-        argument = [old, new] if f == "cas" else new
+        if operation == "cas" and last_values.get(key) is None:
+            operation = "read"
+        if operation == "read":
+            return self._read(client, process, key, last_values)
+        new, old = self.notes.fresh(), last_values.get(key)
+        argument = [old, new] if operation == "cas" else new
         put = Put(key, new)
-        compares = _SLOW_COMPARES * self.is_slow + (Compare(key, "value", old),) * (f == "cas")
+        compares = _SLOW_COMPARES * self.is_slow + (Compare(key, "value", old),) * (
+            operation == "cas"
+        )
         request: Request = Txn(compares, (put,)) if compares else put
-        self.notes.note(process, "invoke", f, key, argument)
+        self.notes.note(process, "invoke", operation, key, argument)
         reply = try_request(client, request)
         if reply is None:
-            self.notes.note(process, "info", f, key, argument)
+            self.notes.note(process, "info", operation, key, argument)
             return False
-        done = not isinstance(reply, TxnReply) or reply.succeeded
-        self.notes.note(process, "ok" if done else "fail", f, key, argument)
-        if done:
-            known[key] = new
+        succeeded = not isinstance(reply, TxnReply) or reply.succeeded
+        self.notes.note(process, "ok" if succeeded else "fail", operation, key, argument)
+        if succeeded:
+            last_values[key] = new
             assert isinstance(reply, TxnReply | PutReply)
             self.notes.tell(self.name, "written", key=key, value=new, revision=reply.revision)
         else:
-            known.pop(key, None)
+            last_values.pop(key, None)
         return True
 
     def _read(
@@ -120,17 +122,17 @@ class RegisterClient:
             return True
         value = reply.kvs[0].value if reply.kvs else None
         self.notes.note(process, "ok", "read", key, value)
-        self._found(key, reply, 0)
+        self._record_read(key, reply, 0)
         known[key] = value
         return True
 
-    def _read_locally(self, client: EtcdClient, key: str) -> None:
+    def _read_serializable(self, client: EtcdClient, key: str) -> None:
         since = self.starts()
         reply = try_request(client, Range(key, serializable=True))
         if isinstance(reply, RangeReply) and since == self.starts():
-            self._found(key, reply, since)
+            self._record_read(key, reply, since)
 
-    def _found(self, key: str, reply: RangeReply, start: int) -> None:
+    def _record_read(self, key: str, reply: RangeReply, start: int) -> None:
         """Record a read. ``start`` is the member's start count for a serializable read, else 0."""
         kvs = [astuple(kv) for kv in reply.kvs]
         self.notes.tell(

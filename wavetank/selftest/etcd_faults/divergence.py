@@ -37,29 +37,38 @@ EventBatches = list[tuple[Event, ...]]
 def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
     """Yield report lines that explain the first divergence between members, if there is one."""
     stored = changes_by_member(lines)
-    rows = enumerate(zip_longest(*stored.values()))
-    at, row = next(((at, row) for at, row in rows if len(set(row)) > 1), (0, ()))
-    if len(row) != 3:
+    batches_by_revision = enumerate(zip_longest(*stored.values()))
+    index, batches = next(
+        ((index, batches) for index, batches in batches_by_revision if len(set(batches)) > 1),
+        (0, ()),
+    )
+    if len(batches) != 3:
         return
-    names, divergent = list(stored), min(range(3), key=lambda n: row.count(row[n]))
+    names, divergent = list(stored), min(range(3), key=lambda n: batches.count(batches[n]))
     majority = stored[names[divergent - 1]]
-    yield f"{names[divergent]} is the first to diverge from the other members, at revision {at + 2}"
+    # An empty store is at revision 1, so the change at index 0 has revision 2.
+    yield (
+        f"{names[divergent]} is the first to diverge "
+        f"from the other members, at revision {index + 2}"
+    )
     kills = [
         e
         for e in lines
         if e["f"] == "kill-all" or (e["f"], e["value"]) == ("kill", names[divergent])
     ]
-    writes, suspect = majority[at : at + REPLAYED_WRITES], defect_named(SUSPECTED_DEFECT)
+    writes, suspect = majority[index : index + REPLAYED_WRITES], defect_named(SUSPECTED_DEFECT)
     if kills and writes:
-        replay = partial(_DivergenceReplay, majority[:at], writes, MemberId(divergent + 1))
+        replay = partial(_DivergenceReplay, majority[:index], writes, MemberId(divergent + 1))
         with put_back(suspect):
             with_defect = replay()
-        real = [stored[name][at : at + len(writes) - (name == names[divergent])] for name in names]
+        real = [
+            stored[name][index : index + len(writes) - (name == names[divergent])] for name in names
+        ]
         if with_defect.changes() == real and replay().changes() == [writes] * 3:
             yield (
                 f"the model reproduces this only with bug {suspect.id} injected ({suspect.source}):"
             )
-            yield from (f"  {number}. {words}" for number, words in enumerate(with_defect.story, 1))
+            yield from (f"  {number}. {step}" for number, step in enumerate(with_defect.story, 1))
             for name, changes in zip(names, real, strict=True):
                 described = (
                     f"{e.kind} {e.key}={e.current.value}@{e.revision}" for b in changes for e in b
@@ -72,7 +81,7 @@ def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
 class _DivergenceReplay:
     """A model run that applies ``writes`` to three members holding the ``agreed`` changes.
 
-    ``story`` describes its steps.
+    The member ``divergent`` crashes while it applies the first write. ``story`` describes the run.
     """
 
     def __init__(self, agreed: EventBatches, writes: EventBatches, odd: MemberId) -> None:

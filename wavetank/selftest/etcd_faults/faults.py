@@ -24,13 +24,13 @@ class FaultTarget:
     links: NetworkProxy
 
 
-def _kill_member(hit: FaultTarget) -> UndoFault:
-    hit.member.kill()
-    return hit.member.start
+def _kill_member(target: FaultTarget) -> UndoFault:
+    target.member.kill()
+    return target.member.start
 
 
-def _kill_all_members(hit: FaultTarget) -> UndoFault:
-    members = (hit.member, *hit.others)
+def _kill_all_members(target: FaultTarget) -> UndoFault:
+    members = (target.member, *target.others)
     for each in members:
         each.kill()
 
@@ -41,32 +41,33 @@ def _kill_all_members(hit: FaultTarget) -> UndoFault:
     return start_all
 
 
-def _pause_member(hit: FaultTarget) -> UndoFault:
-    hit.member.pause()
-    return hit.member.go_on
+def _pause_member(target: FaultTarget) -> UndoFault:
+    target.member.pause()
+    return target.member.go_on
 
 
-def _isolate_member(hit: FaultTarget) -> UndoFault:
-    names = [each.name for each in hit.others]
-    hit.links.cut = frozenset(
-        {(hit.member.name, name) for name in names} | {(name, hit.member.name) for name in names}
+def _isolate_member(target: FaultTarget) -> UndoFault:
+    names = [each.name for each in target.others]
+    target.links.cut = frozenset(
+        {(target.member.name, name) for name in names}
+        | {(name, target.member.name) for name in names}
     )
-    return hit.links.heal
+    return target.links.heal
 
 
-def _block_inbound(hit: FaultTarget) -> UndoFault:
-    hit.links.cut = frozenset((each.name, hit.member.name) for each in hit.others)
-    return hit.links.heal
+def _block_inbound(target: FaultTarget) -> UndoFault:
+    target.links.cut = frozenset((each.name, target.member.name) for each in target.others)
+    return target.links.heal
 
 
-def _block_client_responses(hit: FaultTarget) -> UndoFault:
-    hit.links.cut = frozenset({(hit.member.name, CLIENT_SOURCE)})
-    return hit.links.heal
+def _block_client_responses(target: FaultTarget) -> UndoFault:
+    target.links.cut = frozenset({(target.member.name, CLIENT_SOURCE)})
+    return target.links.heal
 
 
-def _delay_outbound(hit: FaultTarget) -> UndoFault:
-    hit.links.slow = {(hit.member.name, each.name): 0.1 for each in hit.others}
-    return hit.links.heal
+def _delay_outbound(target: FaultTarget) -> UndoFault:
+    target.links.slow = {(target.member.name, each.name): 0.1 for each in target.others}
+    return target.links.heal
 
 
 FAULT_INJECTORS: dict[str, Callable[[FaultTarget], UndoFault]] = {
@@ -96,7 +97,10 @@ def inject_faults(
     notes: HistoryRecorder,
     over: Flag,
 ) -> None:
-    """Inject faults until ``over`` is set, undoing each before the next."""
+    """Inject faults until ``over`` is set, undoing each before the next.
+
+    Each fault and its end are recorded in the history ``notes``.
+    """
     while kinds and not over.wait(random.uniform(*FAULT_INTERVAL)):
         kind, member = random.choice(kinds), random.choice(members)
         others = [each for each in members if each is not member]

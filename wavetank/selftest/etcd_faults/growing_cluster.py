@@ -48,12 +48,12 @@ class GrowingCluster:
         ports = iter(sorted(free_ports(3 * len(MEMBER_NUMBERS)), key=str))
         self._ports = {number: (next(ports), next(ports), next(ports)) for number in MEMBER_NUMBERS}
         self._ids: dict[int, int] = {}
-        self.members = {number: self._member(binary, number) for number in MEMBER_NUMBERS}
+        self.members = {number: self._build_member(binary, number) for number in MEMBER_NUMBERS}
 
     def _peer_url(self, number: int) -> str:
         return local_url(self._ports[number][2])
 
-    def _member(self, binary: Path, number: int) -> Member:
+    def _build_member(self, binary: Path, number: int) -> Member:
         client, peer, _ = self._ports[number]
         known = MEMBER_NUMBERS[: max(number, INITIAL_CLUSTER_SIZE)]
         command = etcd_command(
@@ -101,7 +101,10 @@ class GrowingCluster:
         request: Any,
         patience: float = RETRY_TIMEOUT_SECONDS,
     ) -> Any:
-        """Repeat a request until the member accepts it. Raises :class:`Derailed`."""
+        """Repeat a request until the member accepts it, for up to ``patience`` seconds.
+
+        Raises :class:`Derailed`.
+        """
         deadline = time.monotonic() + patience
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
         while True:
@@ -135,7 +138,7 @@ class GrowingCluster:
         """Wait until the member serves clients, and register its ID with the proxy."""
         self.read_keys(number)
         self._ids[number] = self._status(number).header.member_id
-        self.links.names = {f"{found:x}": f"m{each}" for each, found in self._ids.items()}
+        self.links.names = {f"{member_id:x}": f"m{each}" for each, member_id in self._ids.items()}
 
     def _status(self, number: int) -> Any:
         return self.call(number, stubs.MaintenanceStub, "Status", pb.StatusRequest())
@@ -143,8 +146,8 @@ class GrowingCluster:
     def make_leader(self, number: int) -> None:
         """Transfer leadership to this member, unless it leads."""
         current = self._status(number).leader
-        for other, found in self._ids.items():
-            if found == current and other != number:
+        for other, member_id in self._ids.items():
+            if member_id == current and other != number:
                 request = pb.MoveLeaderRequest(targetID=self._ids[number])
                 self.call(other, stubs.MaintenanceStub, "MoveLeader", request)
 
@@ -152,8 +155,8 @@ class GrowingCluster:
         """Wait until these members have applied the same entries."""
         deadline = time.monotonic() + RETRY_TIMEOUT_SECONDS
         while True:
-            found = [fetch_status(self.members[number].address) for number in numbers]
-            if all(found) and len({each and each.applied for each in found}) == 1:
+            statuses = [fetch_status(self.members[number].address) for number in numbers]
+            if all(statuses) and len({each and each.applied for each in statuses}) == 1:
                 return
             if time.monotonic() > deadline:
                 raise Derailed(f"members {numbers} did not apply the same entries")

@@ -75,11 +75,15 @@ def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Membe
     with ExitStack() as stack:
         folder = stack.enter_context(guarded_temp_folder("wavetank-live-"))
         ports = free_ports(4 * len(MEMBER_NAMES))
-        rows = [tuple(ports[at : at + 4]) for at in range(0, len(ports), 4)]
-        urls = {name: local_url(row[1]) for name, row in zip(MEMBER_NAMES, rows, strict=True)}
+        member_ports = [tuple(ports[start : start + 4]) for start in range(0, len(ports), 4)]
+        urls = {
+            name: local_url(row[1]) for name, row in zip(MEMBER_NAMES, member_ports, strict=True)
+        }
         routes: dict[int, tuple[str, int]] = {}
         members = []
-        for name, (peer, peer_link, client, client_link) in zip(MEMBER_NAMES, rows, strict=True):
+        for name, (peer, peer_link, client, client_link) in zip(
+            MEMBER_NAMES, member_ports, strict=True
+        ):
             routes[peer_link], routes[client_link] = (name, peer), (name, client)
             command = etcd_command(
                 binary,

@@ -40,19 +40,19 @@ class NetworkProxy:
         """Remove all partitions and delays."""
         self.cut, self.slow = frozenset(), {}
 
-    async def _hold(self, source: str, target: str) -> None:
+    async def _wait_for_link(self, source: str, target: str) -> None:
         """Wait while the link is cut, and for its delay."""
         link = (self.names.get(source, source), self.names.get(target, target))
         while link in self.cut:
             await asyncio.sleep(POLL_INTERVAL)
         await asyncio.sleep(self.slow.get(link, 0))
 
-    async def _carry(
+    async def _forward(
         self, source: str, target: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         with suppress(ConnectionError):
             while data := await reader.read(CHUNK_BYTES):
-                await self._hold(source, target)
+                await self._wait_for_link(source, target)
                 writer.write(data)
                 await writer.drain()
         writer.close()
@@ -74,11 +74,11 @@ class NetworkProxy:
         sender = SENDER_HEADER.search(first)
         source = sender[1].decode() if sender else CLIENT_SOURCE
         with suppress(ConnectionError, asyncio.CancelledError):
-            await self._hold(source, target)
+            await self._wait_for_link(source, target)
             member_writer.write(first)
             await asyncio.gather(
-                self._carry(source, target, client_reader, member_writer),
-                self._carry(target, source, member_reader, client_writer),
+                self._forward(source, target, client_reader, member_writer),
+                self._forward(target, source, member_reader, client_writer),
             )
 
     async def _serve(self, ports: Mapping[int, tuple[str, int]], ready: asyncio.Event) -> None:

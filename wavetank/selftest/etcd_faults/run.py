@@ -57,68 +57,70 @@ def run_live(
     plan: LivePlan, binary: Path, tell: Callable[[str], None] = lambda _: None
 ) -> list[HistoryLine]:
     """Run the plan and return its history. Ctrl-C stops the faults at once and is recorded."""
-    links, notes, random = NetworkProxy(), HistoryRecorder(), Random(plan.seed)
+    links, history, random = NetworkProxy(), HistoryRecorder(), Random(plan.seed)
     with run_three_members(binary, links) as members:
         statuses = {member.name: fetch_status(member.address) for member in members}
         links.names = {
             status.member: name for name, status in statuses.items() if status is not None
         }
-        notes.tell(
+        history.tell(
             "cluster",
             "began",
             etcd=etcd_binary_version(binary),
             seed=plan.seed,
             clients=plan.clients,
         )
-        watchers = [Watcher(f"the watch at {each.name}", each.address, notes) for each in members]
-        delete_watcher = Watcher("the watch of deletes", members[0].address, notes, ("put",))
+        watchers = [Watcher(f"the watch at {each.name}", each.address, history) for each in members]
+        delete_watcher = Watcher("the watch of deletes", members[0].address, history, ("put",))
         with _running_in_threads(
             Flag(), [watcher.watch for watcher in (*watchers, delete_watcher)]
         ):
             try:
                 with _running_in_threads(
-                    Flag(), list(_build_workloads(plan, members, links, notes, random))
+                    Flag(), list(_build_workloads(plan, members, links, history, random))
                 ):
                     _sleep_with_progress(
                         plan.seconds,
-                        lambda left: tell(
-                            f"{len(notes.lines):,} history entries, {left:.0f} s left"
+                        lambda seconds_left: tell(
+                            f"{len(history.lines):,} history entries, {seconds_left:.0f} s left"
                         ),
                     )
             except KeyboardInterrupt:
-                notes.tell("cluster", "interrupted")
+                history.tell("cluster", "interrupted")
             clear_faults(members, links)
             tell("faults stopped; waiting for the members to converge")
             revisions = _await_convergence(members, watchers)
         if revisions is not None:
-            _record_final_state(members, revisions, notes)
-    return notes.lines
+            _record_final_state(members, revisions, history)
+    return history.lines
 
 
 def _build_workloads(
     plan: LivePlan,
     members: Sequence[Member],
     links: NetworkProxy,
-    notes: HistoryRecorder,
+    history: HistoryRecorder,
     random: Random,
 ) -> Iterator[Callable[[Flag], None]]:
     for number in range(plan.clients):
-        asker = _build_client(plan, number, members, notes, random)
-        yield partial(asker.work, keys=plan.keys, pace=plan.pace)
-    yield partial(inject_faults, members, links, plan.faults, Random(random.getrandbits(32)), notes)
+        client = _build_client(plan, number, members, history, random)
+        yield partial(client.work, keys=plan.keys, pace=plan.pace)
+    yield partial(
+        inject_faults, members, links, plan.faults, Random(random.getrandbits(32)), history
+    )
     for each in members:
         yield partial(
             run_lease_workload,
             f"holder at {each.name}",
             each.address,
             Random(random.getrandbits(32)),
-            notes,
+            history,
         )
-    yield partial(record_stability, [each.address for each in members], notes)
+    yield partial(record_stability, [each.address for each in members], history)
 
 
 def _build_client(
-    plan: LivePlan, number: int, members: Sequence[Member], notes: HistoryRecorder, random: Random
+    plan: LivePlan, number: int, members: Sequence[Member], history: HistoryRecorder, random: Random
 ) -> RegisterClient:
     member = members[number % len(members)]
     client_random = Random(random.getrandbits(32))
@@ -128,7 +130,7 @@ def _build_client(
         member.name,
         member.address,
         client_random,
-        notes,
+        history,
         lambda: member.starts,
         local,
         plan.slow_applies,
@@ -136,24 +138,24 @@ def _build_client(
 
 
 @contextmanager
-def _running_in_threads(over: Flag, work: Sequence[Callable[[Flag], None]]) -> Iterator[None]:
-    """Run each function in a thread during the ``with`` block, then set ``over`` and join them."""
-    threads = [Thread(target=each, args=(over,), daemon=True) for each in work]
+def _running_in_threads(stop: Flag, work: Sequence[Callable[[Flag], None]]) -> Iterator[None]:
+    """Run each function in a thread during the ``with`` block, then set ``stop`` and join."""
+    threads = [Thread(target=each, args=(stop,), daemon=True) for each in work]
     for thread in threads:
         thread.start()
     try:
         yield
     finally:
-        over.set()
+        stop.set()
         for thread in threads:
             thread.join()
 
 
-def _sleep_with_progress(seconds: float, tell: Callable[[float], None]) -> None:
+def _sleep_with_progress(seconds: float, on_progress: Callable[[float], None]) -> None:
     until = time.monotonic() + seconds
-    while (left := until - time.monotonic()) > 0:
-        tell(left)
-        time.sleep(min(0.5, left))
+    while (seconds_left := until - time.monotonic()) > 0:
+        on_progress(seconds_left)
+        time.sleep(min(0.5, seconds_left))
 
 
 def _await_convergence(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] | None:
@@ -173,7 +175,7 @@ def _await_convergence(members: Sequence[Member], watchers: Sequence[Watcher]) -
             and len({s.applied for s in statuses}) == 1
         ):
             revisions = [status.revision for status in statuses]
-            if all(w.revision >= at for w, at in zip(watchers, revisions, strict=True)):
+            if all(w.revision >= revision for w, revision in zip(watchers, revisions, strict=True)):
                 return revisions
         time.sleep(0.1)
     return None
@@ -190,22 +192,22 @@ def _revoke_all_leases(member: Member) -> bool:
 
 
 def _record_final_state(
-    members: Sequence[Member], revisions: Sequence[int], notes: HistoryRecorder
+    members: Sequence[Member], revisions: Sequence[int], history: HistoryRecorder
 ) -> None:
     """Record each member's contents, then compact and watch from a compacted revision."""
     common = min(revisions)
     for member, revision in zip(members, revisions, strict=True):
         events, hashed = fetch_changes(member.address, revision), fetch_hash(member.address, common)
         if events is not None and hashed is not None:
-            notes.tell(
+            history.tell(
                 member.name, "stored", revision=revision, upto=common, hash=hashed, events=events
             )
     with closing(EtcdClient(members[0].address)) as client:
         if common > 2 and try_request(client, Compact(common)):
-            notes.tell("cluster", "compacted", revision=common)
-            late = Watcher("a watch from the beginning", members[0].address, notes)
-            over = Flag()
-            timer = Timer(IDLE_TIMEOUT, over.set)
+            history.tell("cluster", "compacted", revision=common)
+            late_watcher = Watcher("a watch from the beginning", members[0].address, history)
+            stop = Flag()
+            timer = Timer(IDLE_TIMEOUT, stop.set)
             timer.start()
-            late.once(over)
+            late_watcher.once(stop)
             timer.cancel()

@@ -36,6 +36,7 @@ def read_records(wal: Path) -> list[WalRecord]:
     records, start = [], 0
     with wal.open("rb") as file:
         while header := int.from_bytes(file.read(HEADER_BYTES), "little"):
+            # The low 56 bits are the length, and the next three the number of padding bytes.
             length, padding = header & (1 << 56) - 1, header >> 56 & 7
             _tag, record_type = file.read(2)
             records.append(WalRecord(record_type, start, start + HEADER_BYTES + length + padding))

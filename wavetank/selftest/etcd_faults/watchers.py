@@ -60,14 +60,14 @@ class Watcher:
 
 
 def _stream_watch_responses(
-    address: str, after: int, filters: tuple[str, ...], over: Flag
+    address: str, after: int, filters: tuple[str, ...], stop: Flag
 ) -> Iterator[WatchResponse]:
     with closing(EtcdClient(address)) as client, closing(client.watches()) as stream:
         stream.say(WatchCreate(*prefix_range(""), after + 1, True, filters, progress_notify=True))
-        silent = 0.0
-        while not over.is_set() and silent < IDLE_TIMEOUT:
+        idle_seconds = 0.0
+        while not stop.is_set() and idle_seconds < IDLE_TIMEOUT:
             response = stream.hear(POLL_INTERVAL)
-            silent = 0.0 if response is not None else silent + POLL_INTERVAL
+            idle_seconds = 0.0 if response is not None else idle_seconds + POLL_INTERVAL
             if response is not None:
                 yield response
 

@@ -116,9 +116,9 @@ def run_baseline(
     )
     unplaced = {each.id for each in case.mutations} - probes.placed
     yield TrialRecord(IMPORT_SOURCE, b"", probes.take() | unplaced)
-    for source, tried in _trial_sources(case):
+    for source, results in _trial_sources(case):
         began = time.process_time()
-        for trial, alarm in tried if only(source) else ():
+        for trial, alarm in results if only(source) else ():
             seconds = time.process_time() - began
             yield TrialRecord(source, pickle.dumps(trial), probes.take(), alarm, seconds)
             clear_caches(modules)
@@ -139,7 +139,7 @@ def _cached_functions(name: str) -> list[Any]:
     return [each for each in found if each.__module__ == name]
 
 
-def _trial_sources(case: MutationTestRequest) -> Iterator[tuple[str, Iterator[tuple[Any, str]]]]:
+def _trial_sources(request: MutationTestRequest) -> Iterator[tuple[str, Iterator[tuple[Any, str]]]]:
     from wavetank.core.models import variants_of
     from wavetank.selftest.mutants.recorded import run_recorded_trials
     from wavetank.selftest.mutants.trials import (
@@ -149,17 +149,17 @@ def _trial_sources(case: MutationTestRequest) -> Iterator[tuple[str, Iterator[tu
         saved_trace_trials,
     )
 
-    for path in case.recordings if case.judge == "recordings" else ():
+    for path in request.recordings if request.judge == "recordings" else ():
         yield str(path), run_recorded_trials(path)
-    for model_name in case.models:
+    for model_name in request.models:
         for variant in (DEFAULT_VARIANT, *variants_of(model_name)):
             yield (
                 f"{model_name} {variant}",
-                random_walk_trials(model_name, variant, case.seed, case.seconds),
+                random_walk_trials(model_name, variant, request.seed, request.seconds),
             )
         yield (
             f"{model_name} random configurations",
-            random_config_trials(model_name, case.seed, case.seconds),
+            random_config_trials(model_name, request.seed, request.seconds),
         )
         yield f"{model_name} traces", saved_trace_trials(model_name)
 
@@ -187,6 +187,7 @@ def prioritize_trials(
     passing = [each for each in surveyed[1:] if not each.alarm]
     trials = [each for each in passing if is_in_a_table or mutation.id in each.infected]
     by_paths: dict[frozenset[str], list[TrialRecord]] = {}
+    # A deterministic shuffle.
     for each in sorted(trials, key=lambda each: crc32(each.trial[-200:])):
         paths = each.infected.intersection(weights)
         by_paths.setdefault(paths and paths | {each.source}, []).append(each)
@@ -208,6 +209,7 @@ def prioritize_trials(
         old_priority, position, paths = heappop(best)
         if -old_priority == worth(paths):
             chosen.append(by_paths[paths].pop())
+            # Paths that a chosen trial already covers count less for the following ones.
             weights.update({id: weights[id] / 3 for id in paths})
         if by_paths[paths]:
             heappush(best, (-worth(paths), position, paths))
@@ -215,20 +217,20 @@ def prioritize_trials(
     for paths in sorted((paths for paths in by_paths if by_paths[paths]), key=worth, reverse=True):
         for each in by_paths[paths]:
             by_source.setdefault(each.source, []).append(each)
-    rows = [
+    queues = [
         _with_finish_times(chosen, 1),
-        *(_with_finish_times(row, len(by_source)) for row in by_source.values()),
+        *(_with_finish_times(queue, len(by_source)) for queue in by_source.values()),
     ]
-    return [each for _, each in merge(*rows, key=itemgetter(0))]
+    return [each for _, each in merge(*queues, key=itemgetter(0))]
 
 
 def _with_finish_times(
     trials: Iterable[TrialRecord], sharers: int
 ) -> Iterator[tuple[float, TrialRecord]]:
     """Yield each trial with its finish time, when ``sharers`` queues share the time equally."""
-    ends = 0.0
+    finish_time = 0.0
     for each in trials:
-        yield (ends := ends + sharers * (each.seconds + TRIAL_OVERHEAD_SECONDS)), each
+        yield (finish_time := finish_time + sharers * (each.seconds + TRIAL_OVERHEAD_SECONDS)), each
 
 
 def _usage_lines(mutation: Mutation, root: Path) -> list[int]:

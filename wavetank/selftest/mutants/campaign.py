@@ -94,9 +94,10 @@ def find_model_files(patterns: Sequence[str]) -> tuple[Path, ...]:
             path for path in all_files if wanted in (path, *path.parents) or path.match(pattern)
         ]
         if not matches:
-            close = did_you_mean(pattern, [path.as_posix() for path in all_files])
+            suggestion = did_you_mean(pattern, [path.as_posix() for path in all_files])
             raise BadInput(
-                f"--files {truncate_name(pattern)}: matches no model file{close}; expected a path "
+                f"--files {truncate_name(pattern)}: matches "
+                f"no model file{suggestion}; expected a path "
                 "such as model/scheduler or 'model/*/endpoints.py'"
             )
         found.update(dict.fromkeys(matches))
@@ -193,25 +194,25 @@ class VerdictCache:
         seed.
         """
         seconds, seed, verdict = self.known.get(self._key(case, mutation), (0.0, 0, None))
-        same = seconds >= case.seconds and seed == case.seed
-        return verdict if verdict is not None and (same or verdict.noticed) else None
+        is_covered = seconds >= case.seconds and seed == case.seed
+        return verdict if verdict is not None and (is_covered or verdict.noticed) else None
 
     def keep(self, case: MutationTestRequest, mutation: Mutation, verdict: MutantVerdict) -> None:
         """Append a verdict to the file."""
-        row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
-        row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
+        record = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
+        record |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
         key = self._key(case, mutation)
-        row |= {"code": self.code, "files": key[2]}
+        record |= {"code": self.code, "files": key[2]}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
-            file.write("\n" * self.is_cut_off + json.dumps(row) + "\n")
+            file.write("\n" * self.is_cut_off + json.dumps(record) + "\n")
         self.is_cut_off = False
         self.known[key] = (case.seconds, case.seed, verdict)
 
     def _key(self, case: MutationTestRequest, mutation: Mutation) -> tuple[str, str, str]:
         """Return the mutant's id, the oracle, and a digest of the files that the oracle uses."""
-        read = {"recordings": case.recordings, "tests": case.tests or (Path("tests"),)}
-        paths = read.get(case.judge, ())
+        paths_by_oracle = {"recordings": case.recordings, "tests": case.tests or (Path("tests"),)}
+        paths = paths_by_oracle.get(case.judge, ())
         if paths not in self._digests:
             files = (each for path in paths for each in (path, *path.rglob("*")))
             sources = (each for each in files if each.is_file() and each.suffix != ".pyc")

@@ -122,15 +122,15 @@ def generate_mutations(file: str, text: str) -> tuple[Mutation, ...]:
     edits = sorted(
         set(_edits_in_subtree(ast.parse(text), source)), key=lambda edit: (edit[1], edit)
     )
-    seen: Counter[str] = Counter()
+    occurrences: Counter[str] = Counter()
     mutations = []
-    for kind, start, end, instead in edits:
+    for kind, start, end, replacement in edits:
         line = text.count("\n", 0, start) + 1
         line_text = source.lines[line - 1].strip()
-        identity = "\0".join((file, kind, line_text, text[start:end], instead))
-        seen[identity] += 1
-        name = blake2b(f"{identity}\0{seen[identity]}".encode(), digest_size=4).hexdigest()
-        mutations.append(Mutation(file, kind, line, line_text, start, end, instead, name))
+        identity = "\0".join((file, kind, line_text, text[start:end], replacement))
+        occurrences[identity] += 1
+        name = blake2b(f"{identity}\0{occurrences[identity]}".encode(), digest_size=4).hexdigest()
+        mutations.append(Mutation(file, kind, line, line_text, start, end, replacement, name))
     return tuple(mutations)
 
 
@@ -157,8 +157,8 @@ def _is_exempt_from_mutation(node: ast.AST) -> bool:
         return node.test.id == "TYPE_CHECKING"
     if isinstance(node, ast.FunctionDef):
         return node.name == "words" or node.name.endswith("sentence")
-    idle = (ast.JoinedStr, ast.Import, ast.ImportFrom, ast.Assert, ast.Raise)
-    return isinstance(node, idle)
+    exempt_types = (ast.JoinedStr, ast.Import, ast.ImportFrom, ast.Assert, ast.Raise)
+    return isinstance(node, exempt_types)
 
 
 def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_TextEdit]:
@@ -184,10 +184,10 @@ def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_TextEdit]:
         case ast.BinOp(op=ast.Add() | ast.Sub()) if not _is_sequence_concatenation(node):
             replacements = {"+": "-"} if isinstance(node.op, ast.Add) else {"-": "+"}
             yield from _operator_edits(node.left, node.right, replacements, source)
-        case ast.Constant(value=bool(said)):
-            yield "true and false", *_span(node, source), str(not said)
-        case ast.Constant(value=int(said)):
-            yield "one too many", *_span(node, source), str(said + 1)
+        case ast.Constant(value=bool(value)):
+            yield "true and false", *_span(node, source), str(not value)
+        case ast.Constant(value=int(value)):
+            yield "one too many", *_span(node, source), str(value + 1)
         case ast.Call(func=ast.Name(id=name)) if name in SWAPPED_FUNCTIONS:
             yield (
                 f"{name} or {SWAPPED_FUNCTIONS[name]}",

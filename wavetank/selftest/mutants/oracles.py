@@ -65,40 +65,41 @@ def run_infected_trials(
     """Test each mutant with the trials that it infects."""
     at_import = surveyed[0].infected
 
-    def switched() -> VerdictStream:
-        later = [each for each in case.mutations if each.id not in at_import]
+    def test_switchable_mutants() -> VerdictStream:
+        switchable = [each for each in case.mutations if each.id not in at_import]
         activate_mutant("")
-        modules = import_with_rewrites(case, later, build_switchable_module)
-        for warming in {each.source.partition(" ")[0]: each for each in surveyed[1:]}.values():
-            pickle.loads(warming.trial)()
+        modules = import_with_rewrites(case, switchable, build_switchable_module)
+        for warm_up in {each.source.partition(" ")[0]: each for each in surveyed[1:]}.values():
+            pickle.loads(warm_up.trial)()
         clear_caches(modules)
         gc.freeze()
-        for each in later:
+        for each in switchable:
             trials = prioritize_trials(each, surveyed, case.root)
             yield each.id, _test_mutant(case, partial(activate_mutant, each.id), trials)
 
-    def imported(mutation: Mutation) -> None:
+    def import_mutant(mutation: Mutation) -> None:
         import_with_rewrites(case, [mutation], lambda _, text: mutation.applied_to(text))
 
-    yield from run_in_fork(switched)
+    yield from run_in_fork(test_switchable_mutants)
     for each in case.mutations:
         if each.id in at_import:
             trials = prioritize_trials(each, surveyed, case.root)
-            yield each.id, _test_mutant(case, partial(imported, each), trials)
+            yield each.id, _test_mutant(case, partial(import_mutant, each), trials)
 
 
 def _test_mutant(
-    case: MutationTestRequest, make: Callable[[], None], trials: list[TrialRecord]
+    request: MutationTestRequest, inject: Callable[[], None], trials: list[TrialRecord]
 ) -> MutantVerdict:
-    """Run trials until one kills the mutant. ``make`` injects the mutant into a process."""
+    """Run trials until one kills the mutant. ``inject`` injects the mutant into a process."""
     spent, ran = 0.0, bool(trials)
-    while trials and spent < case.seconds:
-        passed, failure, seconds = _run_until_failure(make, trials, case.seconds - spent)
+    while trials and spent < request.seconds:
+        passed, failure, seconds = _run_until_failure(inject, trials, request.seconds - spent)
         spent += seconds
         if passed < 0:
             return MutantVerdict(failure, loads=False)
         if not failure:
             break
+        # The failure counts only if the same trial passes without the mutant.
         if not _run_until_failure(lambda: None, [trials[passed]], 0)[1]:
             return MutantVerdict(failure, seconds=round(spent, 2))
         trials = trials[passed + 1 :]
@@ -106,17 +107,17 @@ def _test_mutant(
 
 
 def _run_until_failure(
-    make: Callable[[], None], trials: Sequence[TrialRecord], seconds: float
+    inject: Callable[[], None], trials: Sequence[TrialRecord], seconds: float
 ) -> tuple[int, str, float]:
     """Run trials in a fork until one fails.
 
-    Returns the number that passed (-1 if ``make`` failed), the failure message, and the CPU seconds
-    used.
+    Returns the number that passed (-1 if ``inject`` failed), the failure message, and the CPU
+    seconds used.
     """
 
     def work() -> Iterator[tuple[str, float]]:
         try:
-            make()
+            inject()
             yield "", (began := time.process_time())
             for each in trials:
                 yield (failure := pickle.loads(each.trial)()), time.process_time()
@@ -144,31 +145,31 @@ def find_test_files(file: str, folder: Path = Path("tests")) -> tuple[Path, ...]
     return ()
 
 
-def _run_test_oracle(case: MutationTestRequest) -> VerdictStream:
+def _run_test_oracle(request: MutationTestRequest) -> VerdictStream:
     """Test each mutant with pytest. Raises ``BadInput`` if a test fails on the unmodified model."""
     baseline: dict[tuple[Path, ...], MutantVerdict] = {}
-    for each in case.mutations:
-        files = case.tests or find_test_files(each.file)
+    for each in request.mutations:
+        files = request.tests or find_test_files(each.file)
         if files not in baseline:
-            (baseline[files],) = run_in_fork(partial(_run_pytest, case, files, None))
+            (baseline[files],) = run_in_fork(partial(_run_pytest, request, files, None))
         if failing := baseline[files].noticed:
             raise BadInput(
                 f"{failing} fails on the unmodified model; fix it before testing mutants"
             )
         try:
             limit = 3 * baseline[files].seconds + TIMEOUT_MARGIN_SECONDS
-            (verdict,) = run_in_fork(partial(_run_pytest, case, files, each), limit)
+            (verdict,) = run_in_fork(partial(_run_pytest, request, files, each), limit)
         except ChildProcessError as error:
             verdict = MutantVerdict(str(error))
         yield each.id, verdict
 
 
 def _run_pytest(
-    case: MutationTestRequest, files: Sequence[Path], mutation: Mutation | None
+    request: MutationTestRequest, files: Sequence[Path], mutation: Mutation | None
 ) -> Iterator[MutantVerdict]:
     """Run the test files until a test fails."""
     if mutation is not None:
-        inject_mutation(mutation, case.root / mutation.file)
+        inject_mutation(mutation, request.root / mutation.file)
     import pytest
 
     class Failures:

@@ -11,7 +11,7 @@ from wavetank.selftest.mutants.mutations import Mutation
 
 @frozen
 class MutationTestRequest:
-    """A request to test ``mutations``, whose files are under ``root``, with the oracle ``judge``.
+    """A request to test ``mutations``, in files under ``root``, with the oracle ``judge``.
 
     - ``seconds``: CPU time per mutant, and per configuration in the baseline run.
     - ``seed``: the seed for all randomness.

@@ -64,7 +64,7 @@ def _find_sites(
             ancestors.pop()
         node = ancestors.pop()
         if isinstance(node, ast.Assign):
-            instead = source.of(node.targets[0])
+            replacement = source.of(node.targets[0])
             node = node.value
         elif isinstance(node, ast.stmt):
             yield _MutationSite(mutation.id, node, None)
@@ -75,15 +75,15 @@ def _find_sites(
                 and not _SIDE_EFFECT_PATTERN.search(source.of(ancestors[-1]))
             ):
                 node = ancestors.pop()
-            instead = text[source.start(node) : mutation.start] + mutation.instead
-            instead += text[mutation.end : source.end(node)]
+            replacement = text[source.start(node) : mutation.start] + mutation.instead
+            replacement += text[mutation.end : source.end(node)]
         if ancestors[1] not in iterators:
             iterators[ancestors[1]] = set(_iterator_names(ancestors[1]))
-        both_texts = f"{source.of(node)} {instead}"
+        both_texts = f"{source.of(node)} {replacement}"
         yield _MutationSite(
             mutation.id,
             node,
-            ast.parse(f"({instead})", mode="eval").body,
+            ast.parse(f"({replacement})", mode="eval").body,
             node in (getattr(ancestors[-1], "test", None), *getattr(ancestors[-1], "ifs", ())),
             not _SIDE_EFFECT_PATTERN.search(both_texts)
             and iterators[ancestors[1]].isdisjoint(re.findall(r"\w+", both_texts)),
@@ -139,14 +139,18 @@ def _rewrite_sites(
     mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_MutationSite]], ast.AST]
 ) -> ast.Module:
     tree = ast.parse(text)
-    at: dict[ast.AST, list[_MutationSite]] = {}
+    sites_by_node: dict[ast.AST, list[_MutationSite]] = {}
     for site in _find_sites(tree, text, mutations):
-        at.setdefault(site.node, []).append(site)
+        sites_by_node.setdefault(site.node, []).append(site)
 
     class Wrapping(ast.NodeTransformer):
         def visit(self, node: ast.AST) -> ast.AST:
             self.generic_visit(node)
-            return ast.copy_location(wrap(node, at[node]), node) if node in at else node
+            return (
+                ast.copy_location(wrap(node, sites_by_node[node]), node)
+                if node in sites_by_node
+                else node
+            )
 
     Wrapping().visit(tree)
     return ast.fix_missing_locations(tree)
@@ -184,7 +188,7 @@ class InfectionProbes:
         self.placed: set[str] = set()
         self._infected: set[str] = set()
         self._tries: Counter[tuple[str, bool]] = Counter()
-        self._trying: list[str] = []
+        self._evaluating: list[str] = []
         vars(builtins).update(_compared=self._compared, _reached=self._infected.update)
 
     def put_into(self, mutations: Sequence[Mutation], text: str) -> ast.Module:
@@ -197,8 +201,10 @@ class InfectionProbes:
                 return ast.If(_fill_template(f"not _reached({ids})"), [node], [])
             if not all(site.is_pure for site in sites):
                 return _fill_template(f"_reached({ids}) or _0", node)
-            wrong = "".join(f"_{n} if _id == {id!r} else " for n, id in enumerate(ids, 1))
-            template = f"_compared(_0, {ids}, {sites[0].is_test}, lambda _id: {wrong}None)"
+            mutant_branches = "".join(f"_{n} if _id == {id!r} else " for n, id in enumerate(ids, 1))
+            template = (
+                f"_compared(_0, {ids}, {sites[0].is_test}, lambda _id: {mutant_branches}None)"
+            )
             return _fill_template(template, node, *(site.instead for site in sites if site.instead))
 
         return _rewrite_sites(mutations, text, wrap)
@@ -213,24 +219,24 @@ class InfectionProbes:
     def _compared(
         self, right: Any, ids: tuple[str, ...], is_test: bool, wrong: Callable[[str], Any]
     ) -> Any:
-        """Evaluate the mutants of an expression, record those that differ, and return ``right``.
+        """Evaluate an expression's mutants, record those that differ, and return ``right``.
 
         Code that a mutated expression calls is probed too, because a cache may keep its result.
         """
-        if ids[0] in self._trying or self._infected.issuperset(ids):
+        if ids[0] in self._evaluating or self._infected.issuperset(ids):
             return right
-        site = ids[0], bool(self._trying)
+        site = ids[0], bool(self._evaluating)
         tries = self._tries[site] = self._tries[site] + 1
-        if tries > MAX_FULL_COMPARISONS and (self._trying or tries % 10):
+        if tries > MAX_FULL_COMPARISONS and (self._evaluating or tries % 10):
             return right
         for id in ids:
             if id not in self._infected:
-                self._trying.append(ids[0])
+                self._evaluating.append(ids[0])
                 try:
                     if bool(wrong(id)) != bool(right) if is_test else wrong(id) != right:
                         self._infected.add(id)
                 except Exception:
                     self._infected.add(id)
                 finally:
-                    self._trying.pop()
+                    self._evaluating.pop()
         return right

@@ -29,7 +29,7 @@ TrialResults = Iterator[tuple[Trial, str]]
 FAULT_FREE_ROUNDS = 8
 """Number of fair rounds in a fault-free run, before its recovery phase."""
 
-DRAWN, BRIEFLY = 15, 0.4
+RANDOM_CONFIG_TIME_FACTOR, SECONDS_PER_RANDOM_CONFIG = 15, 0.4
 """Random configurations together get the time of this many variants, and each gets this many
 seconds.
 """
@@ -55,7 +55,10 @@ def _format_finding(run: Run[Any]) -> str:
 def _replay_enabled_actions(
     model_name: str, config: Any, actions: tuple[Action, ...], recovers: bool = True
 ) -> str:
-    """Run the enabled actions. If one is disabled, recovery runs even without ``recovers``."""
+    """Run the actions that are enabled, and return the first violation or "".
+
+    The recovery phase follows if ``recovers`` is true, or if an action was not enabled.
+    """
     run = Run(model_named(model_name), config, checker_for_model(model_name))
     if (
         not run.findings
@@ -66,26 +69,30 @@ def _replay_enabled_actions(
     return _format_finding(run)
 
 
-def _resolve_config(model_name: str, which: str | int) -> Any:
+def _resolve_config(model_name: str, variant_or_seed: str | int) -> Any:
     """Return the variant with this name, or the random configuration for this seed."""
-    if isinstance(which, str):
-        return variants_of(model_name)[which] if which else model_named(model_name).config()
+    if isinstance(variant_or_seed, str):
+        return (
+            variants_of(model_name)[variant_or_seed]
+            if variant_or_seed
+            else model_named(model_name).config()
+        )
     draw = config_sampler_of(model_name)
     assert draw is not None
-    return draw(Random(which))
+    return draw(Random(variant_or_seed))
 
 
 def _replay_walk(
-    model_name: str, which: str | int, actions: tuple[Action, ...], recovers: bool
+    model_name: str, variant_or_seed: str | int, actions: tuple[Action, ...], recovers: bool
 ) -> str:
     return _replay_enabled_actions(
-        model_name, _resolve_config(model_name, which), actions, recovers
+        model_name, _resolve_config(model_name, variant_or_seed), actions, recovers
     )
 
 
-def _run_fault_free(model_name: str, which: str | int) -> str:
+def _run_fault_free(model_name: str, variant_or_seed: str | int) -> str:
     """Run fair rounds from the very start, because invariants are not checked during warm-up."""
-    config = _resolve_config(model_name, which)
+    config = _resolve_config(model_name, variant_or_seed)
     config = evolve(config, warm_up=0) if hasattr(config, "warm_up") else config
     run = Run(model_named(model_name), config, checker_for_model(model_name))
     for _ in range(FAULT_FREE_ROUNDS):
@@ -98,7 +105,10 @@ def _run_fault_free(model_name: str, which: str | int) -> str:
 def random_walk_trials(
     model_name: str, which: str | int, seed: int, seconds: float
 ) -> TrialResults:
-    """Yield the runs of a hunt in one configuration, for ``seconds`` of CPU time."""
+    """Yield the runs of a hunt in one configuration, for ``seconds`` of CPU time.
+
+    ``which`` is the name of a variant, or the seed of a random configuration.
+    """
     until, random = time.process_time() + seconds, Random(seed)
     yield partial(_run_fault_free, model_name, which), _run_fault_free(model_name, which)
     runs = generate_runs(
@@ -118,9 +128,15 @@ def random_walk_trials(
 def random_config_trials(model_name: str, seed: int, seconds: float) -> TrialResults:
     """Yield the runs of short hunts in random configurations."""
     random = Random(seed)
-    for _ in range(round(seconds * DRAWN / BRIEFLY) if config_sampler_of(model_name) else 0):
-        which = random.getrandbits(32)
-        yield from random_walk_trials(model_name, which, which, BRIEFLY)
+    for _ in range(
+        round(seconds * RANDOM_CONFIG_TIME_FACTOR / SECONDS_PER_RANDOM_CONFIG)
+        if config_sampler_of(model_name)
+        else 0
+    ):
+        config_seed = random.getrandbits(32)
+        yield from random_walk_trials(
+            model_name, config_seed, config_seed, SECONDS_PER_RANDOM_CONFIG
+        )
 
 
 def _replay_trace(path: Path) -> str:

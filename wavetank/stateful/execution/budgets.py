@@ -12,7 +12,7 @@ from typing import Any
 import attrs
 
 from wavetank.core.runs.run import Run
-from wavetank.core.variants.restrictions import fault_owner
+from wavetank.core.variants.restrictions import fault_budget_field
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import Faults
@@ -43,7 +43,7 @@ def _with_raised_limits(run: Run[Any], change: Callable[[Any], dict[str, Any]]) 
 def allow_extra_fault(run: Run[Any], fault: str) -> Run[Any]:
     """Return the run with one more of a fault allowed."""
     owners = {"": type(run.config), "kube": KubeConfig, "raft": RaftConfig}
-    owner: Any = owners[fault_owner(run.model, run.config, fault)]
+    owner: Any = owners[fault_budget_field(run.model, run.config, fault)]
 
     def change(value: Any) -> dict[str, Any]:
         if isinstance(value, owner):

@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
+from hypothesis._settings import local_settings
 from hypothesis.control import currently_in_test_context
 
 from wavetank.stateful.support.overhead import skip_wavetank_constant_scan, without_statistics
@@ -14,8 +15,11 @@ from wavetank.stateful.support.overhead import skip_wavetank_constant_scan, with
 T = TypeVar("T")
 
 
-def run_in_hypothesis_test(work: Callable[[], T]) -> T:
-    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
+def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None) -> T:
+    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``.
+
+    ``wanted`` are the settings that ``work`` sees as the current ones.
+    """
     if currently_in_test_context():
         return work()
     results: list[T] = []
@@ -31,7 +35,8 @@ def run_in_hypothesis_test(work: Callable[[], T]) -> T:
     @given(st.none())
     def run_once(_: None) -> None:
         try:
-            results.append(work())
+            with local_settings(wanted or settings()):
+                results.append(work())
         except BaseException as error:  # Hypothesis would run it again
             errors.append(error)
 

@@ -102,7 +102,7 @@ def _with_current_names(action: JsonFields, model_name: str) -> JsonFields:
     return action | {"do": FULL_MODEL_RAFT_ACTION_NAMES.get(action["do"], action["do"])}
 
 
-def _extract_position_resolver(action: JsonFields, place: str) -> _PositionResolver | None:
+def _extract_position_resolver(action: JsonFields, error_prefix: str) -> _PositionResolver | None:
     """Replace an action's position by a placeholder, and return the function that resolves it.
 
     A position that selects nothing keeps its placeholder, so a replay reports that very step.
@@ -114,7 +114,7 @@ def _extract_position_resolver(action: JsonFields, place: str) -> _PositionResol
     position = action.pop(field, 0)
     if type(position) is not int or position < 0:
         raise BadInput(
-            f"{place}.{field}: expected a non-negative integer, found {short_repr(position)}"
+            f"{error_prefix}.{field}: expected a non-negative integer, found {short_repr(position)}"
         )
     subject, node = "key" if name == "reconcile" else "pod", ""
     if subject in action or (name == "reconcile" and position == 0):

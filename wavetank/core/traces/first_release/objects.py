@@ -108,23 +108,35 @@ def _convert_endpoint(old: JsonFields, new: JsonFields) -> None:
         new["addresses"] = (old["address"],)
     flags = {name: old[name] for name in old.keys() & {"ready", "serving", "terminating"}}
     new["conditions"] = evolve(new.get("conditions", EndpointConditions()), **flags)
-    pod = {to: old[name] for name, to in (("pod", "name"), ("pod_uid", "uid")) if old.get(name)}
+    pod = {
+        new_name: old[name]
+        for name, new_name in (("pod", "name"), ("pod_uid", "uid"))
+        if old.get(name)
+    }
     if pod:
         new["target_ref"] = evolve(new.get("target_ref") or ObjectReference("Pod"), **pod)
 
 
-_AMOUNTS, _TEXTS, _TERMS = FrozenMap[str, int], FrozenMap[str, str], tuple[PodAffinityTerm, ...]
+_QUANTITY_MAP, _STRING_MAP, _AFFINITY_TERMS = (
+    FrozenMap[str, int],
+    FrozenMap[str, str],
+    tuple[PodAffinityTerm, ...],
+)
 
 LEGACY_CLASS_LAYOUTS: dict[type[Any], LegacyClassLayout] = {
     Affinity: LegacyClassLayout(
         "node pod pod_anti",
-        {"node": tuple[NodeSelectorTerm, ...] | None, "pod": _TERMS, "pod_anti": _TERMS},
+        {
+            "node": tuple[NodeSelectorTerm, ...] | None,
+            "pod": _AFFINITY_TERMS,
+            "pod_anti": _AFFINITY_TERMS,
+        },
         "node_affinity, pod_affinity and pod_anti_affinity",
         _convert_affinity,
     ),
     Container: LegacyClassLayout(
         "name image requests limits ports readiness_probe liveness_probe",
-        {"requests": _AMOUNTS, "limits": _AMOUNTS},
+        {"requests": _QUANTITY_MAP, "limits": _QUANTITY_MAP},
         "resources",
         _nesting_converter("resources", ResourceRequirements()),
     ),
@@ -162,7 +174,7 @@ LEGACY_CLASS_LAYOUTS: dict[type[Any], LegacyClassLayout] = {
     ),
     PodTemplate: LegacyClassLayout(
         "labels spec annotations",
-        {"labels": _TEXTS, "annotations": _TEXTS},
+        {"labels": _STRING_MAP, "annotations": _STRING_MAP},
         "metadata",
         _nesting_converter("metadata", ObjectMeta(namespace="")),
     ),
@@ -216,9 +228,9 @@ def _decode_old_value(hint: Any, data: Any, where: str, path: str) -> Any:
         )
     if not attrs.has(hint) or not isinstance(data, dict):
         return from_json_data(hint, data, where, path)
-    shape, annotations = LEGACY_CLASS_LAYOUTS.get(hint), get_type_hints(hint)
+    layout, annotations = LEGACY_CLASS_LAYOUTS.get(hint), get_type_hints(hint)
     known = {f.name: annotations[f.name] for f in attrs.fields(hint)}
-    known |= shape.removed if shape else {}
+    known |= layout.removed if layout else {}
     values = dict(OLD_DEFAULTS.get(hint, {}))
     for name, value in data.items():
         if name not in known:
@@ -227,4 +239,4 @@ def _decode_old_value(hint: Any, data: Any, where: str, path: str) -> Any:
     for field in attrs.fields(hint):
         if field.default is attrs.NOTHING and field.name not in values:
             raise BadInput(f"{where}: {path}.{field.name}: the field is missing")
-    return hint(**(shape.converted(values) if shape else values))
+    return hint(**(layout.converted(values) if layout else values))

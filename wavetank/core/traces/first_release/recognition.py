@@ -90,8 +90,10 @@ def _is_release_ambiguous(parts: Mapping[str, Any], config: Any) -> bool:
     The old start state of a cluster cannot be rebuilt, so such a trace counts as old unless its
     first digest is that of the present start state.
     """
-    newer = (isinstance(a, dict) and ("key" in a or "pod" in a) for a in parts["actions"])
-    if not parts["config"] or not isinstance(config, dict) or any(newer):
+    uses_newer_fields = (
+        isinstance(a, dict) and ("key" in a or "pod" in a) for a in parts["actions"]
+    )
+    if not parts["config"] or not isinstance(config, dict) or any(uses_newer_fields):
         return False
     faults = config.get("faults", {})
     return (
@@ -137,12 +139,12 @@ def _old_start_digest(model_name: str, data: Any) -> str | None:
     state = _start_state(model_name, data)
     if state is None:
         return None
-    form = (
+    encoded = (
         _encode_old_digest_value(state)
         if model_name == "raft"
         else _encode_old_etcd_start(state.config, "raft" in data)
     )
-    return blake2b(form, digest_size=8).hexdigest()
+    return blake2b(encoded, digest_size=8).hexdigest()
 
 
 def _encode_old_etcd_start(config: Any, is_raft_given: bool) -> bytes:

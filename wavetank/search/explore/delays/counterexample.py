@@ -17,18 +17,18 @@ from wavetank.search.explore.delays.scheduler import process_of
 
 def shrink_schedule(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]:
     """Return a shorter run with the same violation, the best one after ``seconds`` or Ctrl-C."""
-    until, invariant = monotonic() + seconds, run.findings[0].invariant
+    deadline, invariant = monotonic() + seconds, run.findings[0].invariant
     try:
-        bundled = (
+        merged = (
             run
             if invariant in IMPLICIT_INVARIANTS
             else _replay(run, _merge_steps_into_catch_ups(run))
         )
     except KeyboardInterrupt:
         return run
-    if not bundled.findings or bundled.findings[0].invariant != invariant:
-        bundled = run
-    shrunk = shrink(bundled, enough=lambda: monotonic() > until).run
+    if not merged.findings or merged.findings[0].invariant != invariant:
+        merged = run
+    shrunk = shrink(merged, enough=lambda: monotonic() > deadline).run
     # A livelock is a violation, whereas an exceeded bound is undecided.
     return run if _is_undecided(shrunk) and not _is_undecided(run) else shrunk
 
@@ -38,10 +38,10 @@ def _is_undecided(run: Run[ControlPlane]) -> bool:
 
 
 def _replay(run: Run[ControlPlane], actions: list[Action]) -> Run[ControlPlane]:
-    again = Run(run.model, run.config, run.checker)
-    if not (again.findings or again.follow(actions)) and run.recovery is not None:
-        again.settle()
-    return again
+    replayed = Run(run.model, run.config, run.checker)
+    if not (replayed.findings or replayed.follow(actions)) and run.recovery is not None:
+        replayed.settle()
+    return replayed
 
 
 def _merge_steps_into_catch_ups(run: Run[ControlPlane]) -> list[Action]:
@@ -49,15 +49,15 @@ def _merge_steps_into_catch_ups(run: Run[ControlPlane]) -> list[Action]:
     model, actions = run.model, run.actions
     start = model.start(run.config)
     states = list(accumulate(actions, lambda w, a: state_after(model, w, a), initial=start))
-    bundled: list[Action] = []
-    at = 0
-    while at < len(actions):
-        process = next(filter(None, map(process_of, actions[at:])), None)
+    merged: list[Action] = []
+    position = 0
+    while position < len(actions):
+        process = next(filter(None, map(process_of, actions[position:])), None)
         # The last action stays as it is: it may be a small step that violates the invariant.
-        length = _catch_up_step_count(model, process, states[at:-1]) if process else 0
-        bundled.append(CatchUp(process) if process and length > 1 else actions[at])
-        at += max(length, 1)
-    return bundled
+        length = _catch_up_step_count(model, process, states[position:-1]) if process else 0
+        merged.append(CatchUp(process) if process and length > 1 else actions[position])
+        position += max(length, 1)
+    return merged
 
 
 def _catch_up_step_count(
@@ -67,7 +67,7 @@ def _catch_up_step_count(
     if process not in states[0].processes or model.why_not(states[0], CatchUp(process)):
         return 0
     length = 0
-    for length, (_, moved) in enumerate(model.transitions(states[0], CatchUp(process)), 1):
-        if length == len(states) or moved.state != states[length]:
+    for length, (_, transition) in enumerate(model.transitions(states[0], CatchUp(process)), 1):
+        if length == len(states) or transition.state != states[length]:
             return 0
     return length

@@ -1,8 +1,9 @@
 """Deviations from the fair schedule: what may happen in place of its next step.
 
-The step's lane may be delayed, or a fault may happen if its budget allows. A crash, or a fault of
-a request or watch, hits the one that is about to act. Every instance of any other fault (of a node,
-an API server or a container, or one defined by the user) may happen before every step.
+The step's lane (its watch, request or work queue; see the scheduler) may be delayed, or a fault may
+happen if its budget allows. Faults of a process, request or watch strike the one that is about to
+act. Every instance of any other fault (of a node, an API server or a container, or one defined by
+the user) may happen before every step.
 """
 
 from __future__ import annotations

@@ -120,6 +120,7 @@ class FairScheduler:
         """
         plane, why_not = self.run.state, self.run.model.why_not
         while True:
+            # Two turns for each process, then a last one for all other actions.
             while not self.is_exhausted and self.turn <= 2 * len(plane.names):
                 for step in self._candidates():
                     if why_not(plane, step) is None and lane_of(step) not in dict(self.delayed):
@@ -158,8 +159,8 @@ class FairScheduler:
             return
         name = plane.names[index]
         if not is_process:
-            if following := next(etcd_catch_up_actions(plane, plane.connections[name]), None):
-                yield following
+            if catch_up := next(etcd_catch_up_actions(plane, plane.connections[name]), None):
+                yield catch_up
         elif model.why_not(plane, CatchUp(name)) is None:
             yield from _watch_delivery_actions(plane.streams, name)
             process = plane.processes[name]

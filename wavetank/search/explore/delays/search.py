@@ -42,7 +42,7 @@ from wavetank.search.explore.space import SearchProblem, ViolationFound
 from wavetank.search.explore.unoptimized_space import initial_search_state
 
 ROUND_TIME_ADVANCE = PassTime(10)
-"""The time that passes while a cluster at rest has not converged, as in a recovery round."""
+"""The time that passes while a cluster at rest has not converged: one recovery round."""
 
 MIN_SHRINK_SECONDS, MAX_SHRINK_SECONDS = 5.0, 60.0
 """Limits on shrinking, which otherwise gets the time that the search has left."""
@@ -128,8 +128,12 @@ def explore_delays(
             result.deviations = failed.deviations
             result.trace = build_trace(failed.run, defect, "explore", None)
             on_progress(result)
-            left = min(max(deadline - monotonic(), MIN_SHRINK_SECONDS), MAX_SHRINK_SECONDS)
-            result.trace = build_trace(shrink_schedule(failed.run, left), defect, "explore", None)
+            shrink_seconds = min(
+                max(deadline - monotonic(), MIN_SHRINK_SECONDS), MAX_SHRINK_SECONDS
+            )
+            result.trace = build_trace(
+                shrink_schedule(failed.run, shrink_seconds), defect, "explore", None
+            )
     result.seconds = monotonic() - began
     return result
 
@@ -174,7 +178,7 @@ class _DelayBoundedSearch:
         for bound in range(result.delays + 1):
             result.schedules.append(0)
             result.position = 0
-            self._follow(FairScheduler(Run.resume(start)), (), bound)
+            self._run_continuations(FairScheduler(Run.resume(start)), (), bound)
             if not bound:
                 self._reject_empty_run(start.state)
                 result.length = result.position
@@ -206,37 +210,42 @@ class _DelayBoundedSearch:
                 "add a user operation, as in --user-operations rollout"
             )
 
-    def _follow(self, scheduler: FairScheduler, made: tuple[Deviation, ...], left: int) -> None:
-        """Run every continuation of a schedule that has exactly ``left`` more deviations."""
+    def _run_continuations(
+        self, scheduler: FairScheduler, applied: tuple[Deviation, ...], remaining: int
+    ) -> None:
+        """Run every continuation of a schedule that has exactly ``remaining`` more deviations.
+
+        ``applied`` are the deviations made so far.
+        """
         run, result = scheduler.run, self.result
-        is_merge_point = bool(made)
+        is_merge_point = bool(applied)
         while not run.findings:
             if self.interrupts or monotonic() > self.deadline:
                 raise _SearchStopped("interrupted" if self.interrupts else "seconds")
             step = scheduler.next_step()
             if step is None or is_merge_point:
                 is_merge_point = False
-                if self._is_visited(scheduler, left):
-                    result.merged += not left
-                    return self._count(made, left)
+                if self._is_visited(scheduler, remaining):
+                    result.merged += not remaining
+                    return self._count_schedule(applied, remaining)
             if step is not None:
                 deviations = deviations_at(run.state, step, self.faults, result.delay_seconds)
-                for deviation in deviations if left else ():
-                    self._deviate(scheduler.fork(), deviation, made, left)
+                for deviation in deviations if remaining else ():
+                    self._deviate(scheduler.fork(), deviation, applied, remaining)
                 scheduler.take(step)
                 result.steps += 1
-                result.position += not made
+                result.position += not applied
                 continue
             if not scheduler.delayed:
                 bound = self._liveness_bound(run)
                 if scheduler.is_exhausted or (bound is not None and scheduler.rounds >= bound):
-                    return self._finish(run, made, left, has_converged=False)
+                    return self._finish(run, applied, remaining, has_converged=False)
                 if bound is None:
-                    return self._operate(scheduler, made, left)
+                    return self._branch_on_operations(scheduler, applied, remaining)
                 scheduler.rounds += 1
             run.step(ROUND_TIME_ADVANCE)
             scheduler.wake()
-        return self._fail(run, made)
+        return self._fail(run, applied)
 
     def _liveness_bound(self, run: Run[ControlPlane]) -> int | None:
         """Return the smallest bound of a liveness invariant that does not hold, or None."""
@@ -245,15 +254,21 @@ class _DelayBoundedSearch:
         return min(map(self.checker.bounds(run.state).__getitem__, unmet)) if unmet else None
 
     def _deviate(
-        self, scheduler: FairScheduler, deviation: Deviation, made: tuple[Deviation, ...], left: int
+        self,
+        scheduler: FairScheduler,
+        deviation: Deviation,
+        applied: tuple[Deviation, ...],
+        remaining: int,
     ) -> None:
-        row = deviation.fault and scheduler.run.model.rule_of(deviation.fault)
-        if row and row.fault:
-            self.result.faults.add(row.fault)
+        rule = deviation.fault and scheduler.run.model.rule_of(deviation.fault)
+        if rule and rule.fault:
+            self.result.faults.add(rule.fault)
         deviation.apply(scheduler)
-        self._follow(scheduler, (*made, deviation), left - 1)
+        self._run_continuations(scheduler, (*applied, deviation), remaining - 1)
 
-    def _operate(self, scheduler: FairScheduler, made: tuple[Deviation, ...], left: int) -> None:
+    def _branch_on_operations(
+        self, scheduler: FairScheduler, applied: tuple[Deviation, ...], remaining: int
+    ) -> None:
         """Continue from a converged cluster with each user operation, or finish if it has none."""
         plane = scheduler.run.state
         operations = [each for rule in self.operations for each in rule.enabled(plane)]
@@ -264,9 +279,9 @@ class _DelayBoundedSearch:
             branch.run.step(operation)
             branch.rounds = 0
             branch.wake()
-            self._follow(branch, made, left)
+            self._run_continuations(branch, applied, remaining)
         if not operations:
-            self._finish(scheduler.run, made, left, has_converged=True)
+            self._finish(scheduler.run, applied, remaining, has_converged=True)
 
     def _finish(
         self, run: Run[ControlPlane], made: tuple[Deviation, ...], left: int, *, has_converged: bool
@@ -286,22 +301,22 @@ class _DelayBoundedSearch:
         if end.findings:
             self._fail(end, made)
         self.result.unconverged += not has_converged
-        self._count(made, left)
+        self._count_schedule(made, left)
 
-    def _is_visited(self, scheduler: FairScheduler, left: int) -> bool:
+    def _is_visited(self, scheduler: FairScheduler, remaining: int) -> bool:
         """Record the state; return whether its continuations have already been run."""
-        key = self.fingerprint(*scheduler.state(), left)
+        key = self.fingerprint(*scheduler.state(), remaining)
         if key in self.visited:
             return True
         self.visited.add(key)
         self.result.collision = collision_probability_bound(len(self.visited))
         return False
 
-    def _count(self, made: tuple[Deviation, ...], left: int) -> None:
+    def _count_schedule(self, made: tuple[Deviation, ...], left: int) -> None:
         if not left:
             self.result.schedules[len(made)] += 1
             self.on_progress(self.result)
 
-    def _fail(self, run: Run[ControlPlane], made: tuple[Deviation, ...]) -> None:
-        self.result.schedules[len(made)] += 1
-        raise _ScheduleFailed(run, made)
+    def _fail(self, run: Run[ControlPlane], applied: tuple[Deviation, ...]) -> None:
+        self.result.schedules[len(applied)] += 1
+        raise _ScheduleFailed(run, applied)

@@ -43,15 +43,22 @@ EMPTY_MAP: FrozenMap[Any, Any] = FrozenMap()
 
 def bit_mask_of_fields(fields: Iterable[int]) -> int:
     """Return the bit mask of the fields that start at these offsets."""
-    return sum(FIELD_MASK << at for at in set(fields))
+    return sum(FIELD_MASK << offset for offset in set(fields))
 
 
 class GroupEncoding:
     """Interning tables for the parts of a group, and conversion to and from the encoded form.
 
+    A ``place`` is an encoded state, and its *twins* are its images under the symmetry permutations
+    (``renamings``). A *part* is a pair of a bit offset and an id.
+
     - ``members``, ``links``: the bit offset of each member's and each link's field.
+    - ``end``: the bit offset of the symmetry ``lanes``, one hash for each permutation.
     - ``whose``: the member or link at each offset.
-    - ``weights[at, number]``: a part's contribution to an encoded state.
+    - ``weights[offset, number]``: a part's contribution to an encoded state.
+    - ``values``, ``queue``, ``seen``: the ids of member states, link queues and a step's
+      observations.
+    - ``bundle``, ``backlog``: the ids of sets of member states and of sets of queues.
     - ``rests``: the shared states. A *rest* is a group without its members and messages.
     """
 
@@ -72,15 +79,19 @@ class GroupEncoding:
         self.seen = Interner[tuple[Observation, ...]]()
         assert self.queue(()) == self.seen(()) == self.backlog(frozenset({0})) == 0
         self.weights = MemoTable(self._weight)
-        self.whose: dict[int, Any] = {at: of for of, at in (self.members | self.links).items()}
+        self.whose: dict[int, Any] = {
+            offset: owner for owner, offset in (self.members | self.links).items()
+        }
         self._twins = MemoTable(self._twins_of)
-        self._value_twins = self._renamed(self.values)
-        self._seen_twins = self._renamed(self.seen)
-        self._queue_twins = self._renamed(self.queue)
+        self._value_twins = self._renaming_table(self.values)
+        self._seen_twins = self._renaming_table(self.seen)
+        self._queue_twins = self._renaming_table(self.queue)
         self._to_single = MemoTable(self._differences_to_single)
         self._fingerprint = fingerprint = Fingerprinter()
-        self._of_values = MemoTable[int, int](lambda value: fingerprint(self.values.values[value]))
-        self._of_parts = MemoTable(self._fingerprint_of)
+        self._value_fingerprints = MemoTable[int, int](
+            lambda value: fingerprint(self.values.values[value])
+        )
+        self._part_fingerprints = MemoTable(self._fingerprint_of)
 
     def value(self, member: Member) -> int:
         """Return the id of a member's state. With symmetry, name-dependent data is stripped."""
@@ -139,7 +150,7 @@ class GroupEncoding:
         parts = [self._twins[at, place >> at & FIELD_MASK] for at in range(0, self.end, FIELD_BITS)]
         return [sum(map(self.weights.__getitem__, twin)) for twin in zip(*parts, strict=True)]
 
-    def _renamed(self, numbers: Interner[Any]) -> MemoTable[int, list[int]]:
+    def _renaming_table(self, numbers: Interner[Any]) -> MemoTable[int, list[int]]:
         """Return a table of each value's ids under all renamings.
 
         The entries for the renamed values are derived by composition, without renaming them again.
@@ -157,24 +168,27 @@ class GroupEncoding:
 
     def _twins_of(self, part: tuple[int, int]) -> list[tuple[int, int]]:
         """Return a part's bit offset and id under each renaming."""
-        at, number = part
+        offset, number = part
         if self.renamings is None:
             return [part]
-        twins, owner = [], self.whose.get(at)
+        twins, owner = [], self.whose.get(offset)
         for lane, renaming in enumerate(self.renamings.all):
-            if at == SHARED_OFFSET:
-                twins.append((at, self.rests(renaming(self.rests.values[number]))))
-            elif at == MONITORS_OFFSET:
+            if offset == SHARED_OFFSET:
+                twins.append((offset, self.rests(renaming(self.rests.values[number]))))
+            elif offset == MONITORS_OFFSET:
                 known = self.renamings.known(renaming, self.monitors.values[number])
-                twins.append((at, self.monitors(known)))
+                twins.append((offset, self.monitors(known)))
             elif owner in self.links:
                 link = renaming(owner, tuple[MemberId, MemberId])
                 queues = (self._queue_twins[queue][lane] for queue in self.backlog.values[number])
                 twins.append((self.links[link], self.backlog(frozenset(queues))))
             elif owner is not None:
                 bundle = frozenset(
-                    (self._value_twins[value][lane], tuple(self._seen_twins[s][lane] for s in seen))
-                    for value, seen in self.bundle.values[number]
+                    (
+                        self._value_twins[value][lane],
+                        tuple(self._seen_twins[s][lane] for s in pending),
+                    )
+                    for value, pending in self.bundle.values[number]
                 )
                 twins.append((self.members[renaming(owner, MemberId)], self.bundle(bundle)))
         for twin, composition in zip(twins, self.renamings.composed, strict=True):
@@ -182,21 +196,23 @@ class GroupEncoding:
         return twins
 
     def _weight(self, part: tuple[int, int]) -> int:
-        at, number = part
-        lanes = self.lanes.of(map(self._of_parts.__getitem__, self._twins[part]))
-        return (number << at) + (lanes << self.end)
+        offset, number = part
+        lanes = self.lanes.of(map(self._part_fingerprints.__getitem__, self._twins[part]))
+        return (number << offset) + (lanes << self.end)
 
     def _fingerprint_of(self, part: tuple[int, int]) -> int:
         """Return the fingerprint of a part's value. Ids differ between processes."""
-        at, number = part
-        if at in (SHARED_OFFSET, MONITORS_OFFSET):
-            numbers: Any = self.rests if at == SHARED_OFFSET else self.monitors
-            return self._fingerprint(at, numbers.values[number])
-        if self.whose[at] in self.links:
+        offset, number = part
+        if offset in (SHARED_OFFSET, MONITORS_OFFSET):
+            numbers: Any = self.rests if offset == SHARED_OFFSET else self.monitors
+            return self._fingerprint(offset, numbers.values[number])
+        if self.whose[offset] in self.links:
             queues = (self.queue.values[queue] for queue in self.backlog.values[number])
-            return self._fingerprint(at, *sorted(map(self._fingerprint, queues)))
-        each = (
-            self._fingerprint(self._of_values[value], *(self.seen.values[s] for s in untold))
-            for value, untold in self.bundle.values[number]
+            return self._fingerprint(offset, *sorted(map(self._fingerprint, queues)))
+        hashes = (
+            self._fingerprint(
+                self._value_fingerprints[value], *(self.seen.values[s] for s in pending)
+            )
+            for value, pending in self.bundle.values[number]
         )
-        return self._fingerprint(at, *sorted(each))
+        return self._fingerprint(offset, *sorted(hashes))

@@ -77,21 +77,25 @@ class ProjectionCache:
 
 
 class MemoizedInvariantChecker:
-    """Evaluates invariants on encoded states, and raises :class:`ViolationFound` on a violation.
+    """Evaluates invariants on encoded states, and raises :class:`ViolationFound` if one fails.
 
-    ``asked`` counts the evaluations.
+    A ``place`` is an encoded state.
+
+    - ``places``: the encoding.
+    - ``asked``: the number of evaluations.
+    - ``readers``: each invariant's projections.
     """
 
     def __init__(self, places: GroupEncoding, invariants: Sequence[Invariant]) -> None:
         self.places = places
         self.asked = 0
         self.readers = MemoTable[Invariant, ProjectionCache](lambda inv: ProjectionCache(places))
-        self._each = [inv for inv in invariants if inv.each is members_of]
-        self._together = [inv for inv in invariants if inv.reads is members_of]
-        self._whole = [inv for inv in invariants if members_of not in (inv.each, inv.reads)]
+        self._per_member = [inv for inv in invariants if inv.each is members_of]
+        self._multi_member = [inv for inv in invariants if inv.reads is members_of]
+        self._whole_group = [inv for inv in invariants if members_of not in (inv.each, inv.reads)]
         self._of_members = bit_mask_of_fields(places.members.values())
-        self._of_others = bit_mask_of_fields((SHARED_OFFSET, *places.links.values()))
-        self._alone = MemoTable(self._ask_alone)
+        self._others_mask = bit_mask_of_fields((SHARED_OFFSET, *places.links.values()))
+        self._alone = MemoTable(self._check_member)
         self._views = MemoTable(self._views_of)
         self._members_held: set[int] = set()
         self._others_held: set[int] = set()
@@ -108,14 +112,16 @@ class MemoizedInvariantChecker:
         by_members = {place & mask: place for place in places}
         for members in set(by_members) - self._members_held:
             count_before = self.asked
-            member_views = [views[member, members >> at & FIELD_MASK] for member, at in fields]
+            member_views = [
+                views[member, members >> offset & FIELD_MASK] for member, offset in fields
+            ]
             if not held.issuperset(zip(*member_views, strict=True)):
-                self._ask_together(members, list(zip(*member_views, strict=True)))
+                self._check_multi_member(members, list(zip(*member_views, strict=True)))
             self._members_held.add(members)
             if count_before != self.asked:
                 evaluated.append(by_members[members])
-        mask, others = self._of_others, self._others_held
-        for place in places if self._whole else ():
+        mask, others = self._others_mask, self._others_held
+        for place in places if self._whole_group else ():
             if place & mask not in others:
                 count_before = self.asked
                 singles = set(self.places.with_single_queues(place))
@@ -124,9 +130,9 @@ class MemoizedInvariantChecker:
                         "confluence", "invariants were not checked on a skipped message queue"
                     )
                 needs = [
-                    self.readers[inv].learning(self._ask_whole, inv, single)
+                    self.readers[inv].learning(self._check_whole_group, inv, single)
                     for single in singles
-                    for inv in self._whole
+                    for inv in self._whole_group
                 ]
                 if not any(needs):
                     others.add(place & mask)
@@ -143,12 +149,12 @@ class MemoizedInvariantChecker:
         while count_before != self.asked:  # a grown projection invalidates earlier cache entries
             count_before = self.asked
             self._members_held.discard(place & self._of_members)
-            self._others_held.discard(place & self._of_others)
+            self._others_held.discard(place & self._others_mask)
             self.ask([place])
         self.ask(among)
         return count_before != self.asked
 
-    def _say(self, check: Callable[..., Iterable[str]], *arguments: Any) -> None:
+    def _evaluate(self, check: Callable[..., Iterable[str]], *arguments: Any) -> None:
         self.asked += 1
         try:
             holds = not has_violation(check(*arguments))
@@ -157,9 +163,9 @@ class MemoizedInvariantChecker:
         if not holds:
             raise ViolationFound
 
-    def _ask_alone(self, key: tuple[Any, int]) -> None:
-        for inv in self._each:
-            self._say(inv.check, key[0], self.places.values.values[key[1]])
+    def _check_member(self, key: tuple[Any, int]) -> None:
+        for inv in self._per_member:
+            self._evaluate(inv.check, key[0], self.places.values.values[key[1]])
 
     def _views_of(self, key: tuple[Any, int]) -> list[int]:
         """Return the id of each multi-member invariant's view of a bundle, distinct per
@@ -167,27 +173,34 @@ class MemoizedInvariantChecker:
         """
         member, bundle = key
         for value, _ in self.places.bundle.values[bundle]:
+            # The first lookup checks the per-member invariants.
             self._alone[member, value]
-        return [self._view(at, bundle) for at in range(len(self._together))]
+        return [self._view(at, bundle) for at in range(len(self._multi_member))]
 
     def _view(self, at: int, bundle: int) -> int:
-        return self.readers[self._together[at]].of_bundle[bundle] * len(self._together) + at
+        return self.readers[self._multi_member[at]].of_bundle[bundle] * len(self._multi_member) + at
 
-    def _ask_together(self, place: int, views: list[tuple[int, ...]]) -> None:
+    def _check_multi_member(self, place: int, views: list[tuple[int, ...]]) -> None:
         bundles = self.places.bundles(place)
-        for at, (inv, view) in enumerate(zip(self._together, views, strict=True)):
+        for index, (inv, view) in enumerate(zip(self._multi_member, views, strict=True)):
             if view not in self._views_held:
                 reader = self.readers[inv]
-                reader.learning(self._ask_each, reader, bundles, (), partial(self._of_all, inv))
-                now = tuple([self._view(at, bundle) for bundle in bundles])
+                reader.learning(
+                    self._check_combinations,
+                    reader,
+                    bundles,
+                    (),
+                    partial(self._run_on_members, inv),
+                )
+                now = tuple([self._view(index, bundle) for bundle in bundles])
                 self._views_held.add(now)
                 if now != view:
                     self._views.clear()
 
-    def _of_all(self, inv: Invariant, members: list[Member]) -> Any:
+    def _run_on_members(self, inv: Invariant, members: list[Member]) -> Any:
         return inv.check(self.places.by_id(members))
 
-    def _ask_each(
+    def _check_combinations(
         self,
         reader: ProjectionCache,
         bundles: list[int],
@@ -198,47 +211,47 @@ class MemoizedInvariantChecker:
         rows = [reader.of_bundle[bundle] for bundle in bundles]
         for chosen in product(*[reader.rows.values[row] for row in rows]):
             if (context, *chosen) not in reader.held:
-                self._say(check, [reader.members.values[each] for each in chosen])
+                self._evaluate(check, [reader.members.values[each] for each in chosen])
                 reader.held.add((context, *chosen))
 
-    def _ask_whole(self, inv: Invariant, place: int) -> bool:
+    def _check_whole_group(self, inv: Invariant, place: int) -> bool:
         """Check an invariant that reads more than members. Return whether it reads members too."""
-        reader, context = self.readers[inv], self._about(inv, place)
+        reader, context = self.readers[inv], self._context_key(inv, place)
         if context not in self._needs_members:
-            self._find_out_needs(inv, place)
+            self._record_needs_members(inv, place)
         if not self._needs_members[context]:
             return False
-        self._ask_each(
-            reader, self.places.bundles(place), context, partial(self._of_group, context)
+        self._check_combinations(
+            reader, self.places.bundles(place), context, partial(self._run_on_group, context)
         )
         return True
 
-    def _about(self, inv: Invariant, place: int) -> tuple[Any, ...]:
+    def _context_key(self, inv: Invariant, place: int) -> tuple[Any, ...]:
         of_queue, fields = self.readers[inv].of_queue, self.places.links.values()
         return (inv, place & FIELD_MASK, *[of_queue[place >> at & FIELD_MASK] for at in fields])
 
-    def _find_out_needs(self, inv: Invariant, place: int) -> None:
+    def _record_needs_members(self, inv: Invariant, place: int) -> None:
         """Record whether an invariant reads members.
 
         If it does under one renaming, it gets them under all, so symmetric states are checked
         alike.
         """
-        contexts = [self._about(inv, twin) for twin in self.places.twins(place)]
-        needs = [self._ask_without_members(contexts[0])]
+        contexts = [self._context_key(inv, twin) for twin in self.places.twins(place)]
+        needs = [self._check_without_members(contexts[0])]
         with violations_as_symmetry_errors():
-            needs += map(self._ask_without_members, contexts[1:])
+            needs += map(self._check_without_members, contexts[1:])
         self._needs_members.update(dict.fromkeys(contexts, any(needs)))
 
-    def _ask_without_members(self, context: tuple[Any, ...]) -> bool:
+    def _check_without_members(self, context: tuple[Any, ...]) -> bool:
         try:
-            self._say(
-                self._of_group, context, [placeholder_for(each) for each in self.places.members]
+            self._evaluate(
+                self._run_on_group, context, [placeholder_for(each) for each in self.places.members]
             )
         except PlaceholderAccessed:
             return True
         return False
 
-    def _of_group(self, context: tuple[Any, ...], members: list[Member]) -> Any:
+    def _run_on_group(self, context: tuple[Any, ...], members: list[Member]) -> Any:
         inv, rest, *rows = context
         reader = self.readers[inv]
         queues = [tuple([reader.messages.values[m] for m in reader.rows.values[at]]) for at in rows]
@@ -251,22 +264,24 @@ class MemoizedInvariantChecker:
         """Evaluate a deferred transition invariant with the other members of ``place`` filled
         in.
         """
-        others = {each: at for each, at in self.places.members.items() if each != asked.member}
+        others = {
+            each: offset for each, offset in self.places.members.items() if each != asked.member
+        }
 
         def check(members: list[Member]) -> Iterable[str]:
             def filled(group: RaftGroup) -> RaftGroup:
                 shown = dict(zip(others, members, strict=True))
                 return evolve(group, members=group.members.update(shown))
 
-            moved = evolve(asked.moved, state=filled(asked.moved.state))
-            return check_transition(asked.invariant, filled(asked.before), asked.action, moved)
+            transition = evolve(asked.moved, state=filled(asked.moved.state))
+            return check_transition(asked.invariant, filled(asked.before), asked.action, transition)
 
         reader, bundles = (
             self.readers[asked.invariant],
-            [place >> at & FIELD_MASK for at in others.values()],
+            [place >> offset & FIELD_MASK for offset in others.values()],
         )
         try:
-            reader.learning(self._ask_each, reader, bundles, id(asked), check)
+            reader.learning(self._check_combinations, reader, bundles, id(asked), check)
         except PlaceholderAccessed:
             raise ReductionFailed(
                 "tables", f"{asked.invariant.name} reads the network links"

@@ -42,10 +42,10 @@ class LinkQueueSetTable:
         self._after = MemoTable(self._queue_after)
         self.ignored = MemoTable(self._ignored)
         self.difference = MemoTable(self._difference)
-        self._closing = [
+        self._closure_tables = [
             (
                 bit_mask_of_fields((SHARED_OFFSET, at, places.members[link[1]])),
-                MemoTable(partial(self._closed, link)),
+                MemoTable(partial(self._closure_delta, link)),
             )
             for link, at in (places.links.items() if confluence else ())
         ]
@@ -53,15 +53,15 @@ class LinkQueueSetTable:
     def arriving(self, link: Link, place: int) -> list[LinkView]:
         """Return the distinct views that the receiver can have of a link; none if it is empty."""
         queues = self.places.backlog.values[place >> self.places.links[link] & FIELD_MASK]
-        return sorted({self._shown(link, queue, place) for queue in queues if queue})
+        return sorted({self._view_of(link, queue, place) for queue in queues if queue})
 
     def closed(self, place: int) -> int:
         """Return the state with each backlog closed under the delivery of ignored messages."""
-        for mask, table in self._closing:
+        for mask, table in self._closure_tables:
             place += table[place & mask]
         return place
 
-    def _shown(self, link: Link, queue: int, place: int) -> LinkView:
+    def _view_of(self, link: Link, queue: int, place: int) -> LinkView:
         """Return a view of the head only, unless a rule or an invariant reads further for some
         state of the receiver.
         """
@@ -72,48 +72,59 @@ class LinkQueueSetTable:
                 return LinkView(head.at, queue, is_whole=True)
         return head
 
-    def _closed(self, link: Link, place: int) -> int:
-        places, at = self.places, self.places.links[link]
-        backlog, bundle = place >> at & FIELD_MASK, place >> places.members[link[1]] & FIELD_MASK
+    def _closure_delta(self, link: Link, place: int) -> int:
+        places, offset = self.places, self.places.links[link]
+        backlog, bundle = (
+            place >> offset & FIELD_MASK,
+            place >> places.members[link[1]] & FIELD_MASK,
+        )
         reachable = set(places.backlog.values[backlog])
         for queue in (pending := [each for each in reachable if each]):
-            done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD_MASK]
-            if done is not None and (successor := self._after[at, queue, done]) not in reachable:
+            operations = self.ignored[
+                link, self._view_of(link, queue, place), bundle, place & FIELD_MASK
+            ]
+            if (
+                operations is not None
+                and (successor := self._after[offset, queue, operations]) not in reachable
+            ):
                 reachable.add(successor)
                 pending += [successor] if successor else []
-        return places.difference(at, backlog, places.backlog(frozenset(reachable)))
+        return places.difference(offset, backlog, places.backlog(frozenset(reachable)))
 
     def _ignored(self, key: tuple[Link, LinkView, int, int]) -> int | None:
-        link, shown, bundle, rest = key
+        link, view, bundle, rest = key
         if not self._confluence:
             return None
-        done: set[int | None] = set()
+        operations: set[int | None] = set()
         for value, _ in self.places.bundle.values[bundle]:
-            moves = self.moves.arriving[link, shown, value, rest] or ()
+            moves = self.moves.arriving[link, view, value, rest] or ()
             move = next((each for each in moves if type(each.label.action) is Deliver), None)
-            done.add(None if move is None else self._only_done(move, link, value, rest))
+            operations.add(None if move is None else self._only_done(move, link, value, rest))
         self.moves.space.checks["confluence"] += len(self.places.bundle.values[bundle])
-        return done.pop() if len(done) == 1 else None
+        return operations.pop() if len(operations) == 1 else None
 
     def _only_done(self, move: MemberTransition, link: Link, value: int, rest: int) -> int | None:
+        """Return the id of a move's operations on the link if it has no other effect, else None."""
         _, rest_after, links, observed = move.label
         if (move.value, rest_after) != (value, rest) or observed or move.open or move.is_broken:
             return None
         return links[0][1] if [at for at, _ in links] == [self.places.links[link]] else None
 
     def _difference(self, key: tuple[int, int, int | None, LinkView | None]) -> int:
-        at, backlog, done, shown = key
+        offset, backlog, operations, view = key
         queues = set(self.places.backlog.values[backlog])
-        if shown is not None:
-            queues = {q for q in queues if shown.queue == (q if shown.is_whole else self._heads[q])}
-        if done is not None:
-            queues = {self._after[at, queue, done] for queue in queues}
-        return self.places.difference(at, backlog, self.places.backlog(frozenset(queues)))
+        if view is not None:
+            queues = {q for q in queues if view.queue == (q if view.is_whole else self._heads[q])}
+        if operations is not None:
+            queues = {self._after[offset, queue, operations] for queue in queues}
+        return self.places.difference(offset, backlog, self.places.backlog(frozenset(queues)))
 
     def _queue_after(self, key: tuple[int, int, int]) -> int:
-        at, queue, done = key
+        offset, queue, operations = key
         places = self.places
         before, capacity = places.queue.values[queue], places.start.network.capacity
         return places.queue(
-            apply_operations(places.whose[at], before, self.moves.done.values[done], capacity)
+            apply_operations(
+                places.whose[offset], before, self.moves.done.values[operations], capacity
+            )
         )

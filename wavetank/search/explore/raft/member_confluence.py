@@ -66,8 +66,8 @@ class MemberStateSetTable:
         self.moves, self.places, self.silent = moves, moves.places, silent
         self.closed = MemoTable(self._closed)
         self._keeps_order = MemoTable[int, bool](
-            lambda seen: any(
-                isinstance(s, ORDERED_OBSERVATIONS) for s in self.places.seen.values[seen]
+            lambda observed: any(
+                isinstance(s, ORDERED_OBSERVATIONS) for s in self.places.seen.values[observed]
             )
         )
 
@@ -139,4 +139,6 @@ class MemberStateSetTable:
 def _common_prefix(rows: frozenset[PendingObservations]) -> PendingObservations:
     """Return the longest common prefix of ``rows``."""
     first, last = min(rows), max(rows)
-    return next((first[:at] for at, seen in enumerate(first) if seen != last[at]), first)
+    return next(
+        (first[:index] for index, observed in enumerate(first) if observed != last[index]), first
+    )

@@ -66,7 +66,13 @@ class DeferredCheck(NamedTuple):
 
 
 class MemberTransition(NamedTuple):
-    """A member's step: its ``label``, the member's new state ``value``, and invariant results."""
+    """One step of a member.
+
+    - ``label``: its externally visible effect.
+    - ``value``: the id of the member's new state.
+    - ``open``: the checks that are deferred because they read other members.
+    - ``is_broken``: whether the step raised an error or violated a transition invariant.
+    """
 
     label: TransitionLabel
     value: int
@@ -115,7 +121,7 @@ class MemberTransitionCache:
         owner, rest = key
         group = self.shown(rest, {}, {})
 
-        def of(action: Any) -> Any:
+        def owner_of(action: Any) -> Any:
             if isinstance(action, LINK_ACTIONS):
                 return action.source, action.target
             return action.member if isinstance(action, OfMember) else group.ids[0]
@@ -125,7 +131,7 @@ class MemberTransitionCache:
                 (rule, action)
                 for rule in self.rules
                 for action in starmap(rule.action, product(*rule.domains(group)))
-                if of(action) == owner
+                if owner_of(action) == owner
             ]
         except PlaceholderAccessed:
             raise ReductionFailed(
@@ -141,11 +147,11 @@ class MemberTransitionCache:
         for rule, action in self._actions[member, rest]:
             try:
                 if rule.why_not(group, action) is None:
-                    moves.append(self._move(rule, action, group, member, rest))
-            except PlaceholderAccessed as looks:
-                if looks.part not in self.places.members | self.places.links:
-                    raise ReductionFailed("tables", f"{rule.name} reads {looks.part}") from None
-                dependent.append(DependentAction(rule, action, looks.part))
+                    moves.append(self._compute_transition(rule, action, group, member, rest))
+            except PlaceholderAccessed as accessed:
+                if accessed.part not in self.places.members | self.places.links:
+                    raise ReductionFailed("tables", f"{rule.name} reads {accessed.part}") from None
+                dependent.append(DependentAction(rule, action, accessed.part))
         return moves, dependent
 
     def _arriving(self, key: tuple[Link, LinkView, int, int]) -> list[MemberTransition] | None:
@@ -168,9 +174,9 @@ class MemberTransitionCache:
         for rule, action, *_ in actions:
             try:
                 if rule.why_not(group, action) is None:
-                    moves.append(self._move(rule, action, group, member, rest))
-            except PlaceholderAccessed as looks:
-                if looks.part == QUEUE_TAIL:
+                    moves.append(self._compute_transition(rule, action, group, member, rest))
+            except PlaceholderAccessed as accessed:
+                if accessed.part == QUEUE_TAIL:
                     raise
                 raise ReductionFailed("tables", f"{rule.name} reads several members") from None
         return moves
@@ -183,14 +189,14 @@ class MemberTransitionCache:
         )
         return evolve(group, members=all_members, network=RecordingNetwork.of(group.network, links))
 
-    def _move(
+    def _compute_transition(
         self, rule: Rule[RaftGroup], action: Action, group: RaftGroup, member: MemberId, rest: int
     ) -> MemberTransition:
         places, old_member = self.places, group.members[member]
         begin_step(action)
         try:
-            moved = rule.step(group, action)
-            deferred = self._ask(member, group, action, moved)
+            transition = rule.step(group, action)
+            deferred = self._check_transition_invariants(member, group, action, transition)
         except STEP_ERRORS:  # replaying the counterexample reports the exception
             deferred = None
         finally:
@@ -201,20 +207,20 @@ class MemberTransitionCache:
             )
         self.space.taken.add(rule.name)
         self.space.checks["tables"] += 1
-        after, wire = moved.state, moved.state.network
+        after, network = transition.state, transition.state.network
         others = (each for each in group.ids if each != member)
-        if not isinstance(wire, RecordingNetwork) or not is_placeholder(wire.queues):
+        if not isinstance(network, RecordingNetwork) or not is_placeholder(network.queues):
             raise ReductionFailed("tables", f"{rule.name} replaces the network")
-        if wire.capacity != places.start.network.capacity:
+        if network.capacity != places.start.network.capacity:
             raise ReductionFailed("tables", "the link capacity changes")
         if any(after.members[each] is not group.members[each] for each in others):
             raise ReductionFailed("tables", f"{rule.name} modifies another member")
         links = [
-            (at, self.done(done))
-            for link, at in (places.links.items() if wire.done else ())
-            if (done := wire.done_to(link))
+            (offset, self.done(operations))
+            for link, offset in (places.links.items() if network.done else ())
+            if (operations := network.done_to(link))
         ]
-        observed = tuple(filter(self._concerns_a_monitor, moved.observed))
+        observed = tuple(filter(self._concerns_a_monitor, transition.observed))
         label = TransitionLabel(action, places.rest(after), tuple(links), places.seen(observed))
         new_member = after.members[member]
         return MemberTransition(
@@ -223,14 +229,14 @@ class MemberTransitionCache:
             deferred,
         )
 
-    def _concerns_a_monitor(self, seen: Observation) -> bool:
+    def _concerns_a_monitor(self, observation: Observation) -> bool:
         """Return whether a monitor consumes an observation.
 
         Other observations stay out of labels, because steps with different labels are never merged.
         """
-        return any(inv.is_notified_of(seen) for inv in self._monitors)
+        return any(inv.is_notified_of(observation) for inv in self._monitors)
 
-    def _ask(
+    def _check_transition_invariants(
         self, member: MemberId, before: RaftGroup, action: Action, moved: Transition[RaftGroup]
     ) -> tuple[DeferredCheck, ...] | None:
         """Evaluate the transition invariants; return the deferred checks, or None on a
@@ -241,8 +247,8 @@ class MemberTransitionCache:
             try:
                 if has_violation(check_transition(inv, before, action, moved)):
                     return None
-            except PlaceholderAccessed as looks:
-                if looks.part == QUEUE_TAIL:
+            except PlaceholderAccessed as accessed:
+                if accessed.part == QUEUE_TAIL:
                     raise
                 deferred.append(DeferredCheck(inv, member, before, action, moved))
         return tuple(deferred)

@@ -41,11 +41,11 @@ class MemoizedMonitors:
         """Return the monitor state that follows a given state and one step's observations."""
         state, observed = key
         places, start = self.places, self.places.start
-        none: Any = None
+        no_action: Any = None
         readings = CheckerState(places.monitors.values[state], ())
         try:
             after, findings = self.checker.read(
-                readings, start, none, Transition(start, places.seen.values[observed])
+                readings, start, no_action, Transition(start, places.seen.values[observed])
             )
         except Exception:  # replaying the counterexample reports the exception
             raise ViolationFound from None
@@ -66,17 +66,27 @@ class MemoizedMonitors:
         """
         state, *sets = key
         prefixes = [
-            sorted({row[:end] for row in self.sets.values[each] for end in range(len(row) + 1)})
+            sorted(
+                {
+                    sequence[:end]
+                    for sequence in self.sets.values[each]
+                    for end in range(len(sequence) + 1)
+                }
+            )
             for each in sets
         ]
         states: dict[tuple[PendingObservations, ...], int] = {}
-        for rows in product(*prefixes):
+        # Each combination of prefixes must give one state, whichever member's observation came
+        # last.
+        for delivered in product(*prefixes):
             reached = {
-                self.after_observation[states[*rows[:at], row[:-1], *rows[at + 1 :]], row[-1]]
-                for at, row in enumerate(rows)
-                if row
+                self.after_observation[
+                    states[*delivered[:index], sequence[:-1], *delivered[index + 1 :]], sequence[-1]
+                ]
+                for index, sequence in enumerate(delivered)
+                if sequence
             }
-            states[rows] = self._the_one(reached or {state})
+            states[delivered] = self._require_single_state(reached or {state})
 
     def _overtaking(self, key: tuple[int, PendingObservations, int, tuple[int, ...]]) -> int:
         """Return the monitor state after a step's observations overtake the pending ones.
@@ -89,10 +99,12 @@ class MemoizedMonitors:
         next_state = self.after(state, prefix, (observed,))
         for own, *others in product(*(self.sets.values[each] for each in sets)):
             in_order = self.after(state, own, *others, (observed,))
-            self._the_one({in_order, self.after(next_state, own[len(prefix) :], *others)})
+            self._require_single_state(
+                {in_order, self.after(next_state, own[len(prefix) :], *others)}
+            )
         return next_state
 
-    def _the_one(self, states: set[int]) -> int:
+    def _require_single_state(self, states: set[int]) -> int:
         if len(states) > 1:
             one, other = (self.places.monitors.values[states.pop()] for _ in range(2))
             name = next(name for name in one if one[name] != other[name])

@@ -66,7 +66,17 @@ TransitionRow = tuple[int, int, MemoTable[int, int], Action]
 
 
 class RaftSpace(StateSpace):
-    """Memoized state space of a Raft group. With ``confluence``, silent steps are collapsed."""
+    """Memoized state space of a Raft group. With ``confluence``, silent steps are collapsed.
+
+    A ``place`` is a state, usually encoded as an integer, and ``rest`` is the id of its shared
+    state. A *bundle* is a set of states of one member, and a *backlog* is a set of queues of one
+    link.
+
+    - ``plain``: the unoptimized space, for cross-checks.
+    - ``places``: the encoding of states.
+    - ``moves``, ``bundles``, ``backlogs``: the transitions of members, bundles and links.
+    - ``monitors``, ``questions``: the memoized history monitors and state invariants.
+    """
 
     name = "by tables over members and links"
     batch = 256
@@ -88,23 +98,23 @@ class RaftSpace(StateSpace):
         self.bundles = MemberStateSetTable(self.moves, SILENT_ACTIONS if confluence else ())
         self.monitors = MemoizedMonitors(places, question)
         self.questions = MemoizedInvariantChecker(places, question.of_kind(Kind.ALWAYS))
-        self._members = bit_mask_of_fields(places.members.values())
+        self._members_mask = bit_mask_of_fields(places.members.values())
         self._of_members = MemoTable(self._rows_of_members)
-        self._tables = [(self._members | FIELD_MASK, self._of_members)]
-        self._senders_look = any(rule.action is ReportSnapshot for rule in self.moves.rules)
+        self._tables = [(self._members_mask | FIELD_MASK, self._of_members)]
+        self._senders_read_links = any(rule.action is ReportSnapshot for rule in self.moves.rules)
         self.backlogs = LinkQueueSetTable(self.moves, confluence=confluence)
-        for link, at in places.links.items():
+        for link, offset in places.links.items():
             source, target = (
-                bit_mask_of_fields((SHARED_OFFSET, at, places.members[end])) for end in link
+                bit_mask_of_fields((SHARED_OFFSET, offset, places.members[end])) for end in link
             )
             self._tables.append((target, MemoTable(partial(self._rows_of_link, link))))
-            if self._senders_look:
+            if self._senders_read_links:
                 self._tables.append((source, MemoTable(partial(self._rows_of_sender, link))))
         self._alone, self._arriving = MemoTable(self._rows_alone), MemoTable(self._rows_arriving)
         self._of_two, self._others = MemoTable(self._rows_of_two), ProjectionCache(places)
-        self._shared: dict[Any, MemoTable[int, int]] = {}
+        self._extra_tables: dict[Any, MemoTable[int, int]] = {}
         self._open: dict[int, int] = {}
-        self._growing: list[MemoTable[int, Any]] = [self._of_members]
+        self._clearable_tables: list[MemoTable[int, Any]] = [self._of_members]
         self._grown = 0
 
     def number(self, place: SearchState) -> int:
@@ -124,13 +134,14 @@ class RaftSpace(StateSpace):
         places = self.places
         bundles = [places.bundle.values[each] for each in places.bundles(place)]
         combinations = list(product(product(*bundles), product(*places.backlogs(place))))
+        # The stride is the number of combinations divided by ``most``, rounded up.
         for chosen, queue_ids in combinations[
             :: -(-len(combinations) // (most or len(combinations)))
         ]:
             queues = [places.queue.values[queue] for queue in queue_ids]
             members = [places.values.values[value] for value, _ in chosen]
             state = self.monitors.after(
-                place >> MONITORS_OFFSET & FIELD_MASK, *(seen for _, seen in chosen)
+                place >> MONITORS_OFFSET & FIELD_MASK, *(pending for _, pending in chosen)
             )
             group = places.group(place & FIELD_MASK, members, queues)
             yield SearchState(group, places.monitors.values[state], EMPTY_MAP)
@@ -152,7 +163,7 @@ class RaftSpace(StateSpace):
         """Return the successors of each state. This is the hot path of the search."""
         if self._grown > 2 * MAX_CACHE_ENTRIES:
             self._grown = 0
-            for table in self._growing:
+            for table in self._clearable_tables:
                 table.clear()
         tables = self._tables
         after = (
@@ -186,21 +197,21 @@ class RaftSpace(StateSpace):
             if evaluations != self._news():
                 twins = self.places.twins(place)
                 check_symmetry(self, place, twins[1:])
-                if len({self._looks_further(twin) for twin in twins}) > 1:
+                if len({self._count_cross_member_reads(twin) for twin in twins}) > 1:
                     raise ReductionFailed(
                         "symmetry", "whether a step reads other members depends on member IDs"
                     )
                 evaluations = self._news()
 
-    def _looks_further(self, place: int) -> tuple[int, int]:
+    def _count_cross_member_reads(self, place: int) -> tuple[int, int]:
         """Return how many rules, and how many transition invariants, read other members.
 
         A symmetric state that reads more would need an evaluation where this one has a cache hit.
         """
         fields = self.places.members.items()
         others = [
-            self._alone[member, place >> at & FIELD_MASK, place & FIELD_MASK][1]
-            for member, at in fields
+            self._alone[member, place >> offset & FIELD_MASK, place & FIELD_MASK][1]
+            for member, offset in fields
         ]
         rows = (row for key_mask, table in self._tables for row in table[place & key_mask])
         return sum(map(len, others)), sum(self._open[id(extra)] for _, _, extra, _ in rows)
@@ -211,7 +222,7 @@ class RaftSpace(StateSpace):
         if self.places.renamings is not None and evaluated:
             with violations_as_symmetry_errors():
                 self.questions.ask([twin for each in evaluated for twin in self.places.twins(each)])
-        monitors, mask = self.monitors, self._members | FIELD_MASK << MONITORS_OFFSET
+        monitors, mask = self.monitors, self._members_mask | FIELD_MASK << MONITORS_OFFSET
         for place in {place & mask for place in places} if self.bundles.silent else ():
             pending = [monitors.untold[bundle] for bundle in self.places.bundles(place)]
             monitors.in_any_order[place >> MONITORS_OFFSET & FIELD_MASK, *pending]
@@ -246,15 +257,15 @@ class RaftSpace(StateSpace):
         elif self.questions.has_left_out(place, list(map(self.number, self.states_at(place, 16)))):
             raise ReductionFailed("confluence", "invariants were not checked on a skipped state")
         if self.places.renamings is not None and expected:
-            self._look_at_names(expected[place % len(expected)])
+            self._check_normalization(expected[place % len(expected)])
 
-    def _look_at_names(self, state: SearchState) -> None:
+    def _check_normalization(self, state: SearchState) -> None:
         """Check that stripping name-dependent data from a state does not change its successors."""
         places = self.places
         members = [places.values.values[places.value(m)] for m in state.state.members.values()]
-        tidied = evolve(state, state=evolve(state.state, members=places.by_id(members)))
+        normalized = evolve(state, state=evolve(state.state, members=places.by_id(members)))
         with suppress(ViolationFound):  # the search reports it when it gets there
-            one, other = self.plain.after([state, tidied])
+            one, other = self.plain.after([state, normalized])
             if set(map(self.number, one)) != set(map(self.number, other)):
                 raise ReductionFailed(
                     "symmetry", "member data that the reduction discards affects the successors"
@@ -268,7 +279,7 @@ class RaftSpace(StateSpace):
             if (place ^ encoded) & FIELD_MASK or not all(map(le, queues, places.backlogs(place))):
                 continue
             pending = [
-                [seen for each, seen in places.bundle.values[bundle] if each == value]
+                [observed for each, observed in places.bundle.values[bundle] if each == value]
                 for value, bundle in zip(values, places.bundles(place), strict=True)
             ]
             for rows in product(*pending):
@@ -292,8 +303,8 @@ class RaftSpace(StateSpace):
             try:
                 unreduced.ask([place])
                 steps = list(unreduced.steps(place))
-            except ViolationFound as broken:
-                return (*paths[place, done], *broken.actions)
+            except ViolationFound as violation:
+                return (*paths[place, done], *violation.actions)
             for action, successor in steps:
                 is_silent = self._is_silent(action, place ^ successor)
                 for next_done, is_allowed in (
@@ -312,7 +323,7 @@ class RaftSpace(StateSpace):
         links = dict(self.places.links)
         if isinstance(action, Deliver):
             del links[action.source, action.target]
-            return not changed & (self._members | bit_mask_of_fields(links.values()))
+            return not changed & (self._members_mask | bit_mask_of_fields(links.values()))
         return isinstance(action, SILENT_ACTIONS) and not changed & bit_mask_of_fields(
             links.values()
         )
@@ -321,12 +332,14 @@ class RaftSpace(StateSpace):
         self._grown += 1
         rows: list[TransitionRow] = []
         rest, members = place & FIELD_MASK, self.places.members
-        for member, at in members.items():
-            key = member, place >> at & FIELD_MASK, rest
+        for member, offset in members.items():
+            key = member, place >> offset & FIELD_MASK, rest
             own, others = self._alone[key]
             rows += own
             for other in others:
-                rows += self._others.learning(self._beside, key, other, place >> members[other])
+                rows += self._others.learning(
+                    self._rows_reading_member, key, other, place >> members[other]
+                )
         return rows
 
     def _rows_alone(
@@ -337,12 +350,12 @@ class RaftSpace(StateSpace):
         alone, places = self.moves.alone, self.places
         dependent = [f for v, _ in places.bundle.values[bundle] for f in alone[member, v, rest][1]]
         for rule, _, part in dependent:
-            if part in places.links and not (self._senders_look and part[0] == member):
+            if part in places.links and not (self._senders_read_links and part[0] == member):
                 raise ReductionFailed("tables", f"{rule.name} reads a network link")
         others = sorted({each.part for each in dependent if each.part in places.members})
         return self._rows(*key, lambda value: alone[member, value, rest][0]), others
 
-    def _further(
+    def _dependent_moves(
         self, member: MemberId, rest: int, part: Any, shown: Any, value: int
     ) -> list[MemberTransition]:
         """Return the member's moves that read ``part``, which is another member or a link."""
@@ -354,27 +367,33 @@ class RaftSpace(StateSpace):
         (links if part in self.places.links else members)[part] = shown
         return self.moves.of(actions, self.moves.shown(rest, members, links), member, rest)
 
-    def _beside(
+    def _rows_reading_member(
         self, key: tuple[MemberId, int, int], other: MemberId, field: int
     ) -> list[TransitionRow]:
         return self._of_two[*key, other, self._others.of_bundle[field & FIELD_MASK]]
 
     def _rows_of_two(self, key: tuple[MemberId, int, int, MemberId, int]) -> list[TransitionRow]:
         member, bundle, rest, other, row = key
-        outline, *more = self._others.rows.values[row]
+        projection, *more = self._others.rows.values[row]
         if more:
             raise ReductionFailed(
                 "confluence", "a member can observe another member's silent steps"
             )
-        shown = self._others.members.values[outline]
-        return self._rows(member, bundle, rest, partial(self._further, member, rest, other, shown))
+        shown = self._others.members.values[projection]
+        return self._rows(
+            member, bundle, rest, partial(self._dependent_moves, member, rest, other, shown)
+        )
 
     def _rows_of_sender(self, link: Link, place: int) -> list[TransitionRow]:
-        places, rest, at = self.places, place & FIELD_MASK, self.places.links[link]
+        places, rest, offset = self.places, place & FIELD_MASK, self.places.links[link]
         bundle, rows = place >> places.members[link[0]] & FIELD_MASK, []
-        for queue in sorted(places.backlog.values[place >> at & FIELD_MASK]):
-            moves_of = partial(self._further, link[0], rest, link, places.queue.values[queue])
-            rows += self._rows(link[0], bundle, rest, moves_of, LinkView(at, queue, is_whole=True))
+        for queue in sorted(places.backlog.values[place >> offset & FIELD_MASK]):
+            moves_of = partial(
+                self._dependent_moves, link[0], rest, link, places.queue.values[queue]
+            )
+            rows += self._rows(
+                link[0], bundle, rest, moves_of, LinkView(offset, queue, is_whole=True)
+            )
         return rows
 
     def _rows_of_link(self, link: Link, place: int) -> list[TransitionRow]:
@@ -408,22 +427,24 @@ class RaftSpace(StateSpace):
             label = step.label
             difference = places.difference(SHARED_OFFSET, rest, label.rest)
             difference += places.difference(places.members[member], bundle, step.bundle)
-            mask = bit_mask_of_fields(at for at, _ in label.links) | (
+            mask = bit_mask_of_fields(offset for offset, _ in label.links) | (
                 FIELD_MASK << shown.at if shown else 0
             )
             if label.seen or step.notified:
                 mask |= FIELD_MASK << MONITORS_OFFSET
             if step.open or (label.seen and self.bundles.silent):
-                mask |= self._members ^ FIELD_MASK << places.members[member]
+                mask |= self._members_mask ^ FIELD_MASK << places.members[member]
             effect = member, shown, label[2:], step.notified, step.untold, step.is_broken
-            if (key := (effect, *map(id, step.open))) not in self._shared:
-                extra = self._shared[key] = MemoTable(partial(self._more, member, step, shown))
-                self._growing.append(extra)
+            if (key := (effect, *map(id, step.open))) not in self._extra_tables:
+                extra = self._extra_tables[key] = MemoTable(
+                    partial(self._extra_delta, member, step, shown)
+                )
+                self._clearable_tables.append(extra)
                 self._open[id(extra)] = len(step.open)
-            rows.append((difference, mask, self._shared[key], label.action))
+            rows.append((difference, mask, self._extra_tables[key], label.action))
         return rows
 
-    def _more(
+    def _extra_delta(
         self, member: MemberId, step: MemberStateSetStep, shown: LinkView | None, place: int
     ) -> int:
         """Return a step's delta for the links and monitors. Raises :class:`ViolationFound`."""
@@ -434,16 +455,18 @@ class RaftSpace(StateSpace):
             self.questions.ask_open(deferred, place)
         _, _, links, observed = step.label
         difference = 0
-        for at, done in {**({shown.at: None} if shown else {}), **dict(links)}.items():
-            view = shown if shown and shown.at == at else None
-            difference += self.backlogs.difference[at, place >> at & FIELD_MASK, done, view]
+        for offset, done in {**({shown.at: None} if shown else {}), **dict(links)}.items():
+            view = shown if shown and shown.at == offset else None
+            difference += self.backlogs.difference[offset, place >> offset & FIELD_MASK, done, view]
         monitors, state = self.monitors, place >> MONITORS_OFFSET & FIELD_MASK
         if not observed:
             next_state = monitors.after(state, step.notified)
         elif self.bundles.silent:
             fields = self.places.members.items()
             others = [
-                monitors.untold[place >> at & FIELD_MASK] for each, at in fields if each != member
+                monitors.untold[place >> offset & FIELD_MASK]
+                for each, offset in fields
+                if each != member
             ]
             next_state = monitors.overtaking[
                 state, step.notified, observed, (monitors.sets(step.untold), *others)

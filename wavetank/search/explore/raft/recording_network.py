@@ -14,7 +14,11 @@ from attrs import frozen
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.network.messages import Network
-from wavetank.search.explore.placeholders import Placeholder, PlaceholderAccessed, placeholder_for
+from wavetank.search.explore.placeholders import (
+    PlaceholderAccessed,
+    UnreadPartPlaceholder,
+    placeholder_for,
+)
 
 Link = tuple[Any, Any]
 Queue = tuple[Any, ...]
@@ -26,7 +30,7 @@ NetworkOperation = tuple[str, tuple[Any, ...]]
 QUEUE_TAIL = "messages behind the head of a queue"
 
 
-class QueueHeadPlaceholder(Placeholder):
+class QueueHeadPlaceholder(UnreadPartPlaceholder):
     """A queue placeholder that exposes only the oldest message; the others are
     :data:`QUEUE_TAIL`.
     """
@@ -110,6 +114,7 @@ class RecordingNetwork(Network[Any, Any]):
 
     def done_to(self, link: Link) -> tuple[NetworkOperation, ...]:
         """Return the recorded operations that affect one link."""
+        # Arguments begin with (source, target), or are just (target,) for ``without``.
         return tuple([each for each in self.done if each[1][:2] in (link, link[1:])])
 
 

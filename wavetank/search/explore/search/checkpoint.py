@@ -52,7 +52,7 @@ class Checkpoint:
         require_posix("--checkpoint")
         folder.mkdir(parents=True, exist_ok=True)
         if not (folder / f"{CHECKPOINT_FILE}.lock").exists() and any(folder.iterdir()):
-            raise self._bad("the directory contains other files; use a new or empty directory")
+            raise self._error("the directory contains other files; use a new or empty directory")
         self._lock = (folder / f"{CHECKPOINT_FILE}.lock").open("ab")
         try:
             self._read()
@@ -73,11 +73,11 @@ class Checkpoint:
         self.waiting: dict[int, array[int]] = {}
         self._trails: list[tuple[int, int]] = []
 
-    def _bad(self, why: str) -> BadInput:
+    def _error(self, why: str) -> BadInput:
         return BadInput(f"--checkpoint {self.folder}: {why}")
 
-    def _damaged(self, name: str) -> BadInput:
-        return self._bad(f"{name} is corrupt; restart the search in a new directory")
+    def _corruption_error(self, name: str) -> BadInput:
+        return self._error(f"{name} is corrupt; restart the search in a new directory")
 
     def _read(self) -> None:
         import fcntl
@@ -85,40 +85,45 @@ class Checkpoint:
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise self._bad("the directory is in use by another search") from None
+            raise self._error("the directory is in use by another search") from None
         if not (self.folder / CHECKPOINT_FILE).exists():
             return
         content = (self.folder / CHECKPOINT_FILE).read_bytes()
         if len(content) <= 4 or content[-4:] != zlib.crc32(content[:-4]).to_bytes(4):
-            raise self._damaged(CHECKPOINT_FILE)
+            raise self._corruption_error(CHECKPOINT_FILE)
         line, _, rest = content[:-4].partition(b"\n")
-        head, numbers = json.loads(line), array("Q", rest)
-        if head.get("version", 1) > CHECKPOINT_VERSION:
-            raise self._bad(
+        header, numbers = json.loads(line), array("Q", rest)
+        if header.get("version", 1) > CHECKPOINT_VERSION:
+            raise self._error(
                 "the checkpoint was written by a newer wavetank; upgrade, or use a new directory"
             )
-        self.inherited, self.inherited_from = head.get("inherited", (0, ""))
-        release = head.get("wavetank", "0.1.0")
-        other = _differing_keys(head["about"], self.about)
-        if release != __version__ and "code" in other:
-            other.remove("code")
-            if set(head["about"]["invariants"]) < set(self.about["invariants"]):
-                other.remove("invariants")  # a release may add invariants
-            if not other:
-                self._begin_verification(release, head["figures"].get("distinct", 0))
+        self.inherited, self.inherited_from = header.get("inherited", (0, ""))
+        release = header.get("wavetank", "0.1.0")
+        differing = _differing_keys(header["about"], self.about)
+        if release != __version__ and "code" in differing:
+            differing.remove("code")
+            if set(header["about"]["invariants"]) < set(self.about["invariants"]):
+                differing.remove("invariants")  # a release may add invariants
+            if not differing:
+                self._begin_verification(release, header["figures"].get("distinct", 0))
                 return
-        if "invariants" in other and "code" in other:
-            other.remove("code")  # which includes their order
-        if other:
-            raise self._bad(
-                f"the checkpoint belongs to a search with different {' and '.join(other)}; use a "
+        if "invariants" in differing and "code" in differing:
+            differing.remove("code")  # which includes their order
+        if differing:
+            raise self._error(
+                f"the checkpoint belongs to a search with "
+                f"different {' and '.join(differing)}; use a "
                 "new directory"
             )
-        self.method, self.saved, self._trails = head["method"], head["figures"], head["trails"]
-        at = 0
-        for depth, count in head["waiting"]:
-            self.waiting.setdefault(depth, array("Q")).extend(numbers[at : at + count])
-            at += count
+        self.method, self.saved, self._trails = (
+            header["method"],
+            header["figures"],
+            header["trails"],
+        )
+        offset = 0
+        for depth, count in header["waiting"]:
+            self.waiting.setdefault(depth, array("Q")).extend(numbers[offset : offset + count])
+            offset += count
 
     def _begin_verification(self, release: str, states: int) -> None:
         """Move the files of another release aside, and save an empty search with their count."""
@@ -144,7 +149,7 @@ class Checkpoint:
         file.truncate(length * RECORD_STRUCT.size)
         if _extend_checksum(file, 0, 0) != checksum:
             file.close()
-            raise self._damaged(path.name)
+            raise self._corruption_error(path.name)
         return file
 
     def save(self, trail: ParentLog, waiting: list[Frontier], figures: dict[str, Any]) -> None:
@@ -157,7 +162,7 @@ class Checkpoint:
 
     def _write(self, figures: dict[str, Any], levels: list[tuple[int, Sequence[int]]]) -> None:
         is_verified = bool(figures) and (figures["distinct"] >= self.inherited or not levels)
-        head = {
+        header = {
             "version": CHECKPOINT_VERSION,
             "wavetank": __version__,
             "inherited": (0, "") if is_verified else (self.inherited, self.inherited_from),
@@ -168,13 +173,13 @@ class Checkpoint:
             "waiting": [(depth, len(numbers)) for depth, numbers in levels],
         }
         numbers = b"".join(array("Q", each) for _, each in levels)
-        content = json.dumps(head).encode() + b"\n" + numbers
-        fresh = self.folder / f"{CHECKPOINT_FILE}.new"
-        with fresh.open("wb") as out:
+        content = json.dumps(header).encode() + b"\n" + numbers
+        temporary = self.folder / f"{CHECKPOINT_FILE}.new"
+        with temporary.open("wb") as out:
             out.write(content + zlib.crc32(content).to_bytes(4))
             out.flush()
             os.fsync(out.fileno())
-        fresh.replace(self.folder / CHECKPOINT_FILE)
+        temporary.replace(self.folder / CHECKPOINT_FILE)
 
 
 def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
@@ -185,11 +190,11 @@ def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
     """
     wanted = dict(wanted)
     if (settings := wanted.pop("settings", None)) is not None and "bounds" in saved:
-        model, config, further = wanted["bounds"]
+        model, config, growth_limits = wanted["bounds"]
         wanted["bounds"] = [
             model,
             _without_new_defaults(config, saved["bounds"][1], settings),
-            further,
+            growth_limits,
         ]
 
     def normalized(name: str, value: Any) -> Any:
@@ -213,7 +218,7 @@ def _without_new_defaults(config: Any, saved: Any, settings: Any) -> Any:
 
 def _extend_checksum(file: IO[bytes], records: int, checksum: int) -> int:
     """Return a file's CRC, given the ``checksum`` of its first ``records`` records."""
-    at = records * RECORD_STRUCT.size
-    while more := os.pread(file.fileno(), 1 << 20, at):
-        checksum, at = zlib.crc32(more, checksum), at + len(more)
+    offset = records * RECORD_STRUCT.size
+    while chunk := os.pread(file.fileno(), 1 << 20, offset):
+        checksum, offset = zlib.crc32(chunk, checksum), offset + len(chunk)
     return checksum

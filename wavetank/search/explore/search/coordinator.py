@@ -1,4 +1,4 @@
-"""Search coordinator: runs the workers in short rounds (*shifts*).
+"""Search coordinator: runs the workers in short rounds.
 
 Between rounds it reports progress, checks the limits, rebalances work and saves the checkpoint. In
 a breadth-first search no worker starts a depth before all workers have finished the previous one,
@@ -121,8 +121,8 @@ def run_search(
         stack.enter_context(hang_watchdog())
         try:
             space.ask([space.first()])
-        except ViolationFound as broken:
-            return SearchResult(1, way=space.in_full(broken.actions))
+        except ViolationFound as violation:
+            return SearchResult(1, way=space.in_full(violation.actions))
         stack.callback(gc.set_threshold, *gc.get_threshold())
         gc.set_threshold(200_000, 50, 1000)  # tables only grow, so collecting them is wasted work
         coordinator = _Coordinator(space, limits, means, exact, checkpoint, stack)
@@ -135,6 +135,14 @@ def run_search(
 
 
 class _Coordinator:
+    """Runs the workers round by round, and adds up their reports.
+
+    - ``now``, ``before``: the progress so far, and that loaded from the checkpoint.
+    - ``room``: how many new states each worker may add to the visited set in a round.
+    - ``trail``: the parent log.
+    - ``bell``: a shared byte that a worker sets to end the round.
+    """
+
     def __init__(
         self,
         space: StateSpace,
@@ -152,41 +160,43 @@ class _Coordinator:
         else:
             files = (checkpoint.open(each) for each in range(checkpoint.files(means.workers)))
         self.trail = ParentLog([stack.enter_context(file) for file in files])
-        again = means.depth_first and limits.depth is not None
-        self.visited: FingerprintSet | LocalVisitedSet = LocalVisitedSet(exact=exact, again=again)
-        if not exact and not again:
+        revisits = means.depth_first and limits.depth is not None
+        self.visited: FingerprintSet | LocalVisitedSet = LocalVisitedSet(
+            exact=exact, again=revisits
+        )
+        if not exact and not revisits:
             table = stack.enter_context(open_scratch_file(means.spill))
             self.visited = FingerprintSet(table, is_shared=means.workers > 1)
         self.now = self.before = SearchResult(**checkpoint.saved) if checkpoint else SearchResult()
-        self.bell = bell = stack.enter_context(mmap(-1, 1))
+        self.bell = stop_flag = stack.enter_context(mmap(-1, 1))
         self.crew = WorkerPool(
-            [Worker(each, space, self.visited, self.trail, bell) for each in self.all]
+            [Worker(each, space, self.visited, self.trail, stop_flag) for each in self.all]
         )
         stack.callback(self.crew.close)
         self.reports: list[WorkerReport] = []
 
     def to_its_end(self, on_progress: ProgressCallback) -> SearchResult:
-        self._shift(self._shares_at_first(), places=0)
-        saved = monotonic()
+        self._run_round(self._initial_frontiers(), places=0)
+        saved_at = monotonic()
         with defer_interrupts() as interrupts:
-            while self.now.waiting and not (reason := self._why_over(bool(interrupts))):
-                self._shift(*self._plan())
+            while self.now.waiting and not (reason := self._stop_reason(bool(interrupts))):
+                self._run_round(*self._rebalance())
                 for report in self.reports:
                     if report.broken is not None:
                         path = self.space.in_full(self.trail.way(self.space, report.broken))
                         return evolve(self.now, way=path)
-                if monotonic() - saved > CHECKPOINT_INTERVAL_SECONDS:
+                if monotonic() - saved_at > CHECKPOINT_INTERVAL_SECONDS:
                     self._save()
-                    saved = monotonic()
+                    saved_at = monotonic()
                 on_progress(self.now)
             self._save()
         return evolve(self.now, stopped=reason if self.now.waiting else "")
 
-    def _shares_at_first(self) -> dict[int, Frontier]:
+    def _initial_frontiers(self) -> dict[int, Frontier]:
         """Return each worker's initial frontier: the start state, or a share of the
         checkpoint's.
         """
-        self._make_room()
+        self._grow_visited_set()
         if self.checkpoint is None or not self.checkpoint.saved:
             first = [self.space.first()]
             fingerprints = self.space.fingerprints(first)
@@ -209,19 +219,19 @@ class _Coordinator:
             for each in self.all
         }
 
-    def _make_room(self) -> None:
+    def _grow_visited_set(self) -> None:
         self.room = max(self.room, min(self.now.distinct // 4, 1 << 17))
         if any(report.is_cramped for report in self.reports):
             self.room *= 2
         if isinstance(self.visited, FingerprintSet):
             self.visited.make_room(self.now.distinct + self.room * len(self.all))
 
-    def _nearest(self) -> int:
+    def _frontier_depth(self) -> int:
         return min((depth for report in self.reports for depth in report.waiting), default=0)
 
-    def _why_over(self, is_interrupted: bool) -> str:
+    def _stop_reason(self, is_interrupted: bool) -> str:
         limits, now, before = self.limits, self.now, self.before
-        if limits.depth is not None and self._nearest() >= limits.depth:
+        if limits.depth is not None and self._frontier_depth() >= limits.depth:
             return "depth"
         if limits.places is not None and now.distinct - before.distinct >= limits.places:
             return "places"
@@ -233,12 +243,12 @@ class _Coordinator:
         """Return the number of states that each worker could expand now."""
         if self.means.depth_first:
             return [sum(report.waiting.values()) for report in self.reports]
-        depth = self._nearest()
+        depth = self._frontier_depth()
         return [report.waiting.get(depth, 0) for report in self.reports]
 
-    def _plan(self) -> tuple[dict[int, Frontier], int, list[int]]:
+    def _rebalance(self) -> tuple[dict[int, Frontier], int, list[int]]:
         """Move work from the busiest workers to idle ones, which then also own its successors."""
-        self._make_room()
+        self._grow_visited_set()
         loads, shares = self._loads(), {}
         min_load = 2 if self.means.depth_first else self.space.batch
         for idle in (each for each in self.all if not loads[each]):
@@ -252,19 +262,21 @@ class _Coordinator:
                 if not frontier[depth]:
                     del frontier[depth]
                 loads[busy], loads[idle] = loads[busy] - count, count
-        places = self.room // 2
+        max_new_states = self.room // 2
         if self.limits.places is not None:
-            places = min(places, self.limits.places + self.before.distinct - self.now.distinct)
-        return shares, places, loads
+            max_new_states = min(
+                max_new_states, self.limits.places + self.before.distinct - self.now.distinct
+            )
+        return shares, max_new_states, loads
 
-    def _shift(
+    def _run_round(
         self, shares: dict[int, Frontier], places: int, loads: list[int] | None = None
     ) -> None:
-        depth = None if self.means.depth_first else self._nearest()
-        shift = WorkOrder(depth, self.limits.depth, ROUND_SECONDS, places, self.room, calls=False)
+        depth = None if self.means.depth_first else self._frontier_depth()
+        order = WorkOrder(depth, self.limits.depth, ROUND_SECONDS, places, self.room, calls=False)
         self.bell[0] = 0
         orders = {
-            each: (shares.get(each, {}), evolve(shift, calls=bool(loads and loads[each])))
+            each: (shares.get(each, {}), evolve(order, calls=bool(loads and loads[each])))
             for each in self.all
         }
         self.reports = reports = self.crew.ask(Worker.take, orders)
@@ -276,7 +288,7 @@ class _Coordinator:
             if isinstance(visited, LocalVisitedSet)
             else sum(self.trail.lengths()),
             self.now.generated + sum(report.generated for report in reports),
-            deepest if depth is None or not waiting else self._nearest(),
+            deepest if depth is None or not waiting else self._frontier_depth(),
             waiting,
             before.seconds + monotonic() - self.began,
             taken=sorted({*before.taken}.union(*(report.taken for report in reports))),

@@ -36,6 +36,7 @@ class ParentLog:
         """Append records to a worker's file, and return their numbers."""
         file = self.files[worker]
         first = (worker << RECORD_BITS) + file.seek(0, os.SEEK_END) // RECORD_STRUCT.size
+        # A list of the right length, filled with alternating fingerprints and parents.
         records = parents * 2
         records[::2], records[1::2] = fingerprints, parents
         file.write(array("Q", records))
@@ -43,9 +44,9 @@ class ParentLog:
         return range(first, first + len(parents))
 
     def _record(self, number: int) -> tuple[int, ...]:
-        worker, at = divmod(number, 1 << RECORD_BITS)
+        worker, index = divmod(number, 1 << RECORD_BITS)
         return RECORD_STRUCT.unpack(
-            os.pread(self.files[worker].fileno(), RECORD_STRUCT.size, at * RECORD_STRUCT.size)
+            os.pread(self.files[worker].fileno(), RECORD_STRUCT.size, index * RECORD_STRUCT.size)
         )
 
     def fingerprints(self) -> Iterator[Sequence[int]]:
@@ -72,9 +73,11 @@ class ParentLog:
             ]
             wanted = {fingerprint: number for number, (fingerprint, _) in records.items()}
             rebuilt = {}
-            for at in range(0, len(parents), space.batch):
-                after = [p for each in space.after(parents[at : at + space.batch]) for p in each]
-                found = zip(space.fingerprints(after), after, strict=True)
+            for offset in range(0, len(parents), space.batch):
+                successors = [
+                    p for each in space.after(parents[offset : offset + space.batch]) for p in each
+                ]
+                found = zip(space.fingerprints(successors), successors, strict=True)
                 rebuilt.update({wanted[each]: place for each, place in found if each in wanted})
             if len(rebuilt) < len(records):
                 raise _path_reconstruction_error()
@@ -108,10 +111,10 @@ def find_violating_actions(space: StateSpace, place: Any) -> tuple[Action, ...] 
         for action, successor in space.steps(place):
             try:
                 space.ask([successor])
-            except ViolationFound as broken:
-                return (action, *broken.actions)
-    except ViolationFound as broken:
-        return broken.actions
+            except ViolationFound as violation:
+                return (action, *violation.actions)
+    except ViolationFound as violation:
+        return violation.actions
     return None
 
 

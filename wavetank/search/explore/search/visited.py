@@ -42,8 +42,8 @@ class FingerprintSet:
             os.posix_fallocate(self._file.fileno(), begin, 8 * slots)
         self._file.truncate(begin + 8 * slots)
         self.follow()
-        for at in range(0, len(old_slots), 1 << 16):
-            self.put(array("Q", filter(None, old_slots[at : at + (1 << 16)])))
+        for offset in range(0, len(old_slots), 1 << 16):
+            self.put(array("Q", filter(None, old_slots[offset : offset + (1 << 16)])))
 
     def follow(self) -> None:
         """Map the latest table: it ends the file, and is larger than all earlier ones together."""
@@ -56,13 +56,13 @@ class FingerprintSet:
         """Insert fingerprints without locking, and return the indexes of the new ones."""
         slots, mask, new = self._slots, len(self._slots) - 1, []
         for position, fingerprint in enumerate(fingerprints):
-            at = fingerprint & mask
-            while (occupant := slots[at]) != fingerprint:
+            slot = fingerprint & mask
+            while (occupant := slots[slot]) != fingerprint:
                 if not occupant:
-                    slots[at] = fingerprint
+                    slots[slot] = fingerprint
                     new.append(position)
                     break
-                at = at + 1 & mask
+                slot = slot + 1 & mask
         return new
 
     def add(self, fingerprints: Sequence[int], places: Sequence[Any], depth: int) -> list[int]:
@@ -72,14 +72,16 @@ class FingerprintSet:
         import fcntl  # POSIX only, as are the forked processes
 
         slots, mask = self._slots, len(self._slots) - 1
-        candidates = [at for at, each in enumerate(fingerprints) if slots[each & mask] != each]
-        fingerprints = [fingerprints[at] for at in candidates]
+        candidates = [
+            index for index, each in enumerate(fingerprints) if slots[each & mask] != each
+        ]
+        fingerprints = [fingerprints[index] for index in candidates]
         fcntl.lockf(self._file, fcntl.LOCK_EX)
         try:
             new = self.put(fingerprints)
         finally:
             fcntl.lockf(self._file, fcntl.LOCK_UN)
-        return [candidates[at] for at in new]
+        return [candidates[index] for index in new]
 
 
 class LocalVisitedSet:

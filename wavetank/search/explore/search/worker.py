@@ -73,56 +73,60 @@ class Worker:
     ) -> None:
         self.number, self.space, self.visited, self.trail = number, space, visited, trail
         self.bell = bell
-        self._levels: dict[int, tuple[array[int], list[Any]]] = {}
-        self._depth = self._expanded = self._next_look = 0
+        self._frontier: dict[int, tuple[array[int], list[Any]]] = {}
+        self._depth = self._expanded = self._next_cross_check = 0
 
     def work(self, shift: WorkOrder) -> WorkerReport:
         """Run one round."""
         if isinstance(self.visited, FingerprintSet):
             self.visited.follow()
-        space, until = self.space, monotonic() + shift.seconds
+        space, deadline = self.space, monotonic() + shift.seconds
         batch = 1 if shift.depth is None else space.batch
         generated, new, broken, is_cramped = 0, 0, None, False
-        while new < shift.places and (depth := self._next(shift)) is not None:
-            numbers, places = (each[-batch:] for each in self._levels[depth])
+        while new < shift.places and (depth := self._next_depth(shift)) is not None:
+            numbers, places = (each[-batch:] for each in self._frontier[depth])
             try:
-                after = space.after(places)
-                steps = sum(map(len, after))
+                successors = space.after(places)
+                steps = sum(map(len, successors))
                 if is_cramped := new + steps > shift.room:
                     break
-                new += self._note(depth + 1, numbers, after)
-                self._look_again(places)
+                new += self._add_successors(depth + 1, numbers, successors)
+                self._cross_check_if_due(places)
             except ViolationFound:
-                broken = self._culprit(numbers, places)
+                broken = self._find_violating_state(numbers, places)
                 self.bell[0] = 1
                 break
             generated += steps
             self._drop(depth, slice(-batch, None))
-            if self.bell[0] or monotonic() > until:
+            if self.bell[0] or monotonic() > deadline:
                 break
-        if shift.depth is None and list(self._levels) == [shift.deepest]:
-            self._drop_the_nearer(*self._levels)
+        if shift.depth is None and list(self._frontier) == [shift.deepest]:
+            self._drop_already_expanded(*self._frontier)
         if shift.calls:
             self.bell[0] = 1
-        waiting = {depth: len(places) for depth, (_, places) in self._levels.items()}
+        waiting = {depth: len(places) for depth, (_, places) in self._frontier.items()}
         statistics = space.taken, space.remarks, space.checks
         return WorkerReport(generated, waiting, self._depth, broken, is_cramped, *statistics)
 
-    def _drop_the_nearer(self, depth: int) -> None:
+    def _drop_already_expanded(self, depth: int) -> None:
         """Drop states at the depth limit that were since expanded by a shorter path (depth
         first).
         """
         assert isinstance(self.visited, LocalVisitedSet)
-        numbers, places = self._levels.pop(depth)
+        numbers, places = self._frontier.pop(depth)
         if remaining := self.visited.still_at(depth, self.space.fingerprints(places), places):
-            self._wait(depth, [numbers[at] for at in remaining], [places[at] for at in remaining])
+            self._enqueue(
+                depth,
+                [numbers[index] for index in remaining],
+                [places[index] for index in remaining],
+            )
 
-    def _next(self, shift: WorkOrder) -> int | None:
+    def _next_depth(self, shift: WorkOrder) -> int | None:
         if shift.depth is not None:
-            return shift.depth if shift.depth in self._levels else None
-        return next((depth for depth in reversed(self._levels) if depth != shift.deepest), None)
+            return shift.depth if shift.depth in self._frontier else None
+        return next((depth for depth in reversed(self._frontier) if depth != shift.deepest), None)
 
-    def _note(self, depth: int, numbers: Any, after: list[list[Any]]) -> int:
+    def _add_successors(self, depth: int, numbers: Any, after: list[list[Any]]) -> int:
         """Check and enqueue the successors that are new, and return their count."""
         parent_of = {
             successor: number
@@ -133,13 +137,13 @@ class Worker:
         fingerprints = self.space.fingerprints(places)
         new = self.visited.add(fingerprints, places, depth)
         if new:
-            places = [places[at] for at in new]
+            places = [places[index] for index in new]
             self.space.ask(places)
-            records = [fingerprints[at] for at in new], [parents[at] for at in new]
-            self._wait(depth, self.trail.append(self.number, *records), places)
+            records = [fingerprints[index] for index in new], [parents[index] for index in new]
+            self._enqueue(depth, self.trail.append(self.number, *records), places)
         return len(new)
 
-    def _culprit(self, numbers: Any, places: Any) -> int:
+    def _find_violating_state(self, numbers: Any, places: Any) -> int:
         for number, place in zip(numbers, places, strict=True):
             if find_violating_actions(self.space, place) is not None:
                 return int(number)
@@ -147,36 +151,38 @@ class Worker:
             "tables", "a violation does not reproduce when the state is checked again"
         )
 
-    def _look_again(self, places: Any) -> None:
+    def _cross_check_if_due(self, places: Any) -> None:
         self._expanded += len(places)
-        if self._expanded > self._next_look:
+        if self._expanded > self._next_cross_check:
             self.space.look_again(places[0])
-            self._next_look += min(self._expanded // 4, CROSS_CHECK_INTERVAL * self.space.batch)
+            self._next_cross_check += min(
+                self._expanded // 4, CROSS_CHECK_INTERVAL * self.space.batch
+            )
 
-    def _wait(self, depth: int, numbers: Any, places: list[Any]) -> None:
-        level = self._levels.setdefault(depth, (array("Q"), []))
+    def _enqueue(self, depth: int, numbers: Any, places: list[Any]) -> None:
+        level = self._frontier.setdefault(depth, (array("Q"), []))
         level[0].extend(numbers)
         level[1].extend(places)
         self._depth = max(self._depth, depth)
 
     def _drop(self, depth: int, which: slice) -> None:
-        numbers, places = self._levels[depth]
+        numbers, places = self._frontier[depth]
         del numbers[which], places[which]
         if not places:
-            del self._levels[depth]
+            del self._frontier[depth]
 
     def give(self, depth: int, count: int) -> Frontier:
         """Remove ``count`` states at ``depth`` from the frontier, for another worker to take."""
-        given = {depth: self._levels[depth][0][:count]}
+        given = {depth: self._frontier[depth][0][:count]}
         self._drop(depth, slice(count))
         return given
 
     def take(self, waiting: Frontier, shift: WorkOrder) -> WorkerReport:
         """Rebuild the states in ``waiting``, add them to the frontier, and run one round."""
         for depth, places in self.trail.places(self.space, waiting) if waiting else ():
-            self._wait(depth, waiting[depth], places)
+            self._enqueue(depth, waiting[depth], places)
         return self.work(shift)
 
     def waiting(self) -> Frontier:
         """Return the numbers of all states in the frontier."""
-        return {depth: numbers for depth, (numbers, _) in self._levels.items()}
+        return {depth: numbers for depth, (numbers, _) in self._frontier.items()}

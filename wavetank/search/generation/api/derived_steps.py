@@ -53,8 +53,8 @@ def _create_merge_patch(old: Any, new: Any) -> Any:
 
 
 def _field_overrides_for(index: int, *, of_status: bool) -> Iterator[list[FieldOverride]]:
-    for probes in field_overrides_by_sample()[index]:
-        yield [each for each in probes if all(p[0] == "status" for p in each) == of_status]
+    for overrides in field_overrides_by_sample()[index]:
+        yield [each for each in overrides if all(p[0] == "status" for p in each) == of_status]
 
 
 def _is_first_of_kind(index: int) -> bool:
@@ -71,7 +71,7 @@ def dry_run_variant_steps(index: int) -> Iterator[SessionStep]:
     valid, invalid = build_valid_and_invalid_objects(obj, others, _is_valid)
     yield from (("create?dryRun=All", each) for each in valid)
     yield "use", obj
-    for each in (*invalid, *(apply_field_override(obj, probe) for probe in malformed)):
+    for each in (*invalid, *(apply_field_override(obj, override) for override in malformed)):
         yield "mistake", each
 
 
@@ -86,8 +86,10 @@ def _spec_update_overrides(index: int, stored: Any) -> Iterator[FieldOverride]:
         if e["kind"] == obj["kind"] and openapi_type_of(e) == openapi_type_of(obj)
     ]
     for key, field in struct_fields(type).items():
-        host = next((each for each in specs if key in each), specs[0])
-        is_chosen = host is obj.get("spec", obj) and (key in host or "/" not in field.type)
+        sample_spec = next((each for each in specs if key in each), specs[0])
+        is_chosen = sample_spec is obj.get("spec", obj) and (
+            key in sample_spec or "/" not in field.type
+        )
         if not is_chosen or key in ("apiVersion", "kind", "metadata", "template"):
             continue
         value = alternative_valid_value(type, key, stored.get("spec", stored).get(key))
@@ -107,7 +109,11 @@ def _status_steps(index: int, spec_change: Any) -> Iterator[SessionStep]:
     yield "merge/status", status | spec_change
     malformed, others = _field_overrides_for(index, of_status=True)
     valid, invalid = build_valid_and_invalid_objects(obj, others, _is_valid)
-    for each in (*valid, *invalid, *(apply_field_override(obj, probe) for probe in malformed)):
+    for each in (
+        *valid,
+        *invalid,
+        *(apply_field_override(obj, override) for override in malformed),
+    ):
         yield "merge/status?dryRun=All", _create_merge_patch(obj, each)
 
 
@@ -134,9 +140,9 @@ def life_cycle_steps(index: int) -> Iterator[SessionStep]:
     for path in load_sample_file("sessions")["selectable"].get(openapi_type_of(obj), "").split():
         if (value := value_at_path(obj, path)) is not None:
             yield f"list?fieldSelector={path}={json.dumps(value).strip(chr(34))}", None
-    row = KINDS[obj["kind"]]
-    for version in (row.api_version, *row.served):
-        if version != obj["apiVersion"] and struct_name_of(version, row.kind):
+    kind_info = KINDS[obj["kind"]]
+    for version in (kind_info.api_version, *kind_info.served):
+        if version != obj["apiVersion"] and struct_name_of(version, kind_info.kind):
             yield "use", obj | {"apiVersion": version}
             yield "merge", {"metadata": {"labels": {"converted": "a"}}}
     yield "delete", {"propagationPolicy": "Background"}
@@ -161,23 +167,24 @@ def _build_crd(fields: Any) -> Any:
 
 def schema_ratcheting_steps() -> Iterator[SessionStep]:
     """Store values under a lax schema, tighten it, and then write each value (ratcheting)."""
-    written = load_sample_file("sessions")
-    for schema in written["odd_schemas"]:
+    session_file = load_sample_file("sessions")
+    for schema in session_file["odd_schemas"]:
         yield "create?dryRun=All", _build_crd({"a": schema})
     yield (
         "create?dryRun=All",
         _build_crd({f"f{n}": e[0] for n, e in enumerate(load_samples("ruled", ""))}),
     )
-    cases = {f"f{number}": each for number, each in enumerate(written["schemas"])}
+    # Each case is a schema followed by values; the last value is stored beforehand.
+    cases = {f"f{number}": each for number, each in enumerate(session_file["schemas"])}
     stale = {key: each[-1] for key, each in cases.items()}
     lax = _build_crd({key: {"x-kubernetes-preserve-unknown-fields": True} for key in cases})
-    raft = {"apiVersion": "example.com/v1", "kind": "Raft"}
+    custom_resource = {"apiVersion": "example.com/v1", "kind": "Raft"}
     yield "create", lax
-    yield "create", raft | {"spec": stale}
+    yield "create", custom_resource | {"spec": stale}
     yield "merge/status", {"status": stale}
     yield "use", lax
     yield "merge", _build_crd({key: each[0] for key, each in cases.items()})
-    yield "use", raft
+    yield "use", custom_resource
     for verb, part in (("merge", "spec"), ("merge/status", "status")):
         yield verb, {part: {"other": 1}}
         yield f"{verb}?dryRun=All", {part: {key: each[1] for key, each in cases.items()}}

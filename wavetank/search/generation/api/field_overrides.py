@@ -1,7 +1,8 @@
 """Variants of the sample objects, on both sides of each constraint on their fields.
 
-Values come from a field's type in the schema, and from the constraints that the invariants
-restate. Valid changes share a request, and each invalid one gets its own.
+Values come from a field's type in the schema, and from the constraints that the invariants restate.
+Valid changes share a request, and each invalid one gets its own. A *probe* here is a
+:data:`FieldOverride`, not a container probe.
 """
 
 from __future__ import annotations
@@ -200,22 +201,26 @@ def _override_for_condition(condition: str, truth: bool, type: str, part: Any) -
 def _conflicting_field_overrides(
     type: str, conditions: list[str]
 ) -> Iterator[tuple[int, bool, FieldOverride]]:
-    """Yield (sample, whether it spares one, probe) to meet all conditions, or all but one."""
+    """Yield overrides that meet all of the conflicting conditions, or all but one.
+
+    Each item is (index of the sample, whether one condition is left unmet, override).
+    """
     index, path, part = max(
         _struct_occurrences()[type],
         key=lambda each: sum(_condition_closeness(c, each[2]) for c in conditions),
     )
-    for spared in ("", *conditions):
+    for unmet in ("", *conditions):
         probe = FieldOverride()
         for each in conditions:
             probe |= _override_for_condition(
-                each, each != spared, type, apply_field_override(part, probe)
+                each, each != unmet, type, apply_field_override(part, probe)
             )
-        if probe and not (spared and spared[0] != "!" and condition_holds(spared, part)):
-            yield index, bool(spared), {(*path, *key): value for key, value in probe.items()}
+        if probe and not (unmet and unmet[0] != "!" and condition_holds(unmet, part)):
+            yield index, bool(unmet), {(*path, *key): value for key, value in probe.items()}
 
 
 def _condition_closeness(condition: str, part: Any) -> int:
+    """Score how nearly a struct meets a condition, to pick the sample that changes least."""
     negation, path, _, _ = parse_condition(condition)
     has_parent = bool(values_at_path(part, path.rpartition(".")[0] or path))
     return has_parent + 2 * (not negation and condition_holds(condition, part))
@@ -232,14 +237,16 @@ def field_overrides_by_sample() -> list[tuple[list[FieldOverride], list[FieldOve
         ([], []) for _ in sample_objects()
     ]
     formats: set[str] = set()
-    for type, places in _struct_occurrences().items():
+    for type, occurrences in _struct_occurrences().items():
         for key, field in struct_fields(type).items():
             if _SKIPPED_FIELD_PATTERN.fullmatch(
                 name := qualified_field_name(type, key)
             ) or is_feature_gated_off(type, key):
                 continue
-            hosts = [each for each in places if key in each[2]] or places
-            for index, path, part in hosts[: None if name in _FIELDS_VARIED_IN_ALL_SAMPLES else 1]:
+            candidates = [each for each in occurrences if key in each[2]] or occurrences
+            for index, path, part in candidates[
+                : None if name in _FIELDS_VARIED_IN_ALL_SAMPLES else 1
+            ]:
                 for value in _boundary_values(name, field, part.get(key), formats):
                     if field_error(name, field, value):
                         found[index][0].append({(*path, key): value})
@@ -271,12 +278,13 @@ def build_valid_and_invalid_objects(
     batches: list[FieldOverride] = []
     invalid = []
     for probe in probes:
-        free = (e for e in batches if all(a[: len(b)] != b[: len(a)] for a in e for b in probe))
-        batch = next(free, None)
+        # The batches in which no path overlaps a path of this probe.
+        disjoint = (e for e in batches if all(a[: len(b)] != b[: len(a)] for a in e for b in probe))
+        batch = next(disjoint, None)
         if batch and is_valid(apply_field_override(obj, batch | probe)):
             batch |= probe
-        elif is_valid(alone := apply_field_override(obj, probe)):
+        elif is_valid(variant := apply_field_override(obj, probe)):
             batches.append(dict(probe))
         else:
-            invalid.append(alone)
+            invalid.append(variant)
     return [apply_field_override(obj, each) for each in batches], invalid

@@ -62,8 +62,8 @@ def session_names() -> list[str]:
 @cache
 def session_config(name: str) -> KubeConfig:
     """Return the cluster of a session. That of an unknown session has no requests."""
-    written, (family, _, part) = load_sample_file("sessions"), name.partition("-")
-    steps = [step for each in written["sessions"].get(name, ()) for step in each.items()]
+    session_file, (family, _, part) = load_sample_file("sessions"), name.partition("-")
+    steps = [step for each in session_file["sessions"].get(name, ()) for step in each.items()]
     if name == "schemas":
         steps = list(schema_ratcheting_steps())
     elif not steps and name in session_names():
@@ -74,7 +74,7 @@ def session_config(name: str) -> KubeConfig:
     return KubeConfig(
         nodes=(),
         objects=(),
-        controllers=tuple(written["controllers"].get(name, (_IDLE_CONTROLLER,))),
+        controllers=tuple(session_file["controllers"].get(name, (_IDLE_CONTROLLER,))),
         requests=requests,
         max_user_operations=2 * len(requests),
         user_operations=("send_request",),
@@ -84,11 +84,11 @@ def session_config(name: str) -> KubeConfig:
 
 
 def _collection_path(obj: Any) -> str:
-    row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
+    kind_info, version = KINDS.get(obj["kind"]), obj["apiVersion"]
     root = f"/apis/{version}" if "/" in version else f"/api/{version}"
-    if row is None or row.namespaced:
+    if kind_info is None or kind_info.namespaced:
         root += f"/namespaces/{obj['metadata'].get('namespace', 'default')}"
-    return f"{root}/{row.plural if row else obj['kind'].lower() + 's'}"
+    return f"{root}/{kind_info.plural if kind_info else obj['kind'].lower() + 's'}"
 
 
 def _with_default_version_and_name(manifest: Any) -> Any:
@@ -98,6 +98,11 @@ def _with_default_version_and_name(manifest: Any) -> Any:
 
 
 def _requests_from_steps(steps: Iterable[SessionStep]) -> Iterator[ApiRequest]:
+    """Yield the HTTP requests for a session's steps.
+
+    A command is ``VERB/SUBRESOURCE?QUERY``. ``create`` and ``use`` select the object that later
+    steps refer to; ``use`` sends nothing. ``try`` and ``mistake`` are dry runs.
+    """
     current: Any = None
     for command, body in steps:
         command, _, query = command.partition("?")

@@ -105,12 +105,12 @@ def _add_loads(
 ) -> None:
     """Declare the load for each metric, and let it change for the workload or for single pods."""
     for name in names:
-        carrier = scaler if name == "queue" else target
-        annotations = carrier["metadata"].setdefault("annotations", {})
+        annotated = scaler if name == "queue" else target
+        annotations = annotated["metadata"].setdefault("annotations", {})
         load = choices.pick(f"load.{name}", *METRIC_LOADS, *INT32_OVERFLOW_LOADS)
         annotations[LOAD_ANNOTATION_PREFIX + name] = _format_quantity(name, load)
         changes = [
-            (carrier["kind"], "default/web", LOAD_ANNOTATION_PREFIX, amount)
+            (annotated["kind"], "default/web", LOAD_ANNOTATION_PREFIX, amount)
             for amount in METRIC_LOADS
         ]
         if name not in ("hits", "queue"):
@@ -128,11 +128,14 @@ def add_autoscaled_workload(choices: Choices, draft: ClusterDraft, *types: str |
     add_nodes(choices, draft, ("a",))
     kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
     target = _add_scale_target(choices.within("web"), draft, kind)
-    goal, least = choices.pick("hpa.goal", 50, 50, 50, 150), choices.pick("hpa.min", 1, 1, 1, 2)
+    goal, min_replicas = (
+        choices.pick("hpa.goal", 50, 50, 50, 150),
+        choices.pick("hpa.min", 1, 1, 1, 2),
+    )
     spec = {
         "scaleTargetRef": _scale_target_ref(kind, "web"),
-        "minReplicas": least,
-        "maxReplicas": max(least, choices.pick("hpa.max", 3, 5, 5, 2, 1)),
+        "minReplicas": min_replicas,
+        "maxReplicas": max(min_replicas, choices.pick("hpa.max", 3, 5, 5, 2, 1)),
         "metrics": [_metric_spec(each, kind, goal) for each in types if each],
     }
     scaler = draft.add("HorizontalPodAutoscaler", "web", spec=spec)
@@ -165,12 +168,13 @@ def _scaling_rules(choices: Choices) -> Manifest:
 
 def autoscaler(choices: Choices, draft: ClusterDraft) -> None:
     """An autoscaler with one or two metrics of any type, and sometimes a second autoscaler."""
-    first = choices.pick("hpa.metric", "cpu", "pods", *_METRIC_NAMES)
-    second = choices.pick("hpa.second", *(None,) * 4, "pods", "externalAverage", "cpu")
-    spec = add_autoscaled_workload(choices, draft, first, second)["spec"]
+    first_metric = choices.pick("hpa.metric", "cpu", "pods", *_METRIC_NAMES)
+    second_metric = choices.pick("hpa.second", *(None,) * 4, "pods", "externalAverage", "cpu")
+    spec = add_autoscaled_workload(choices, draft, first_metric, second_metric)["spec"]
     if choices.flag("hpa.immediate"):
         spec["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": 0}}
     kind = spec["scaleTargetRef"]["kind"]
+    # The second autoscaler's namespace, and the kind and name of its target.
     rivals: dict[str, tuple[str, str, str] | None] = {
         "absent": None,
         "shared": ("default", kind, "web"),

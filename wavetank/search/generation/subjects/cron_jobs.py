@@ -28,9 +28,12 @@ def _podless_job(**fields: int | str) -> Manifest:
 
 def _add_cron_job(choices: Choices, draft: ClusterDraft, spec: Manifest, job: Manifest) -> Manifest:
     """Add a CronJob with these fields, which users may suspend and whose Jobs they may delete."""
-    described = {"labels": {"app": "tick"}, "annotations": {"example.com/team": "batch"}}
+    job_metadata = {"labels": {"app": "tick"}, "annotations": {"example.com/team": "batch"}}
     spec = spec | {
-        "jobTemplate": {"metadata": described if choices.flag("labelled") else None, "spec": job},
+        "jobTemplate": {
+            "metadata": job_metadata if choices.flag("labelled") else None,
+            "spec": job,
+        },
         "startingDeadlineSeconds": choices.pick("deadline", None, None, None, 10, 30, 100),
         "suspend": choices.flag("suspend", 8),
         "successfulJobsHistoryLimit": choices.pick("successes", None, 0, 1, 1, 2),
@@ -55,26 +58,27 @@ def _frequent_schedule(choices: Choices) -> Manifest:
 def cron_job(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob whose Jobs run pods, often for longer than its interval."""
     add_nodes(choices, draft, ("a",))
-    tick = choices.within("tick")
-    tick.within("pod").pick("runs", None, 15, 75, 75)
+    cron_choices = choices.within("tick")
+    # Made first, so that job_pod_template gets one of these longer run times.
+    cron_choices.within("pod").pick("runs", None, 15, 75, 75)
     job = {
-        "template": job_pod_template(tick, draft, 0, 0, 1),
+        "template": job_pod_template(cron_choices, draft, 0, 0, 1),
         "backoffLimit": 0,
-        "ttlSecondsAfterFinished": tick.pick("ttl", None, None, None, 0, 20),
+        "ttlSecondsAfterFinished": cron_choices.pick("ttl", None, None, None, 0, 20),
     }
     if job["ttlSecondsAfterFinished"] is not None:
         draft.controllers.add(TTL_CONTROLLER)
-    _add_cron_job(tick, draft, _frequent_schedule(tick), job)
+    _add_cron_job(cron_choices, draft, _frequent_schedule(cron_choices), job)
     draft.settings["begins"] = START_TIME
 
 
 def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob whose Jobs wait until users let them complete or fail, in any order."""
-    tick = choices.within("tick")
+    cron_choices = choices.within("tick")
     job = _podless_job(completions=1, parallelism=0, completionMode="Indexed")
-    if tick.flag("completes", 3):
+    if cron_choices.flag("completes", 3):
         job = _podless_job()
-    cron = _add_cron_job(tick, draft, _frequent_schedule(tick), job)
+    cron = _add_cron_job(cron_choices, draft, _frequent_schedule(cron_choices), job)
     match choices.pick("rival", None, None, None, "job", "namesake", "quota"):
         case "job":
             draft.add("Job", FIRST_JOB_NAME, spec=_podless_job())
@@ -133,12 +137,12 @@ TIME_ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/Kol
 
 def cron_schedule(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob with any schedule and time zone, around midnight or a change of the clocks."""
-    tick = choices.within("tick")
+    cron_choices = choices.within("tick")
     spec = {
-        "schedule": tick.pick("schedule", *SCHEDULES),
-        "timeZone": tick.pick("timeZone", None, *TIME_ZONES),
+        "schedule": cron_choices.pick("schedule", *SCHEDULES),
+        "timeZone": cron_choices.pick("timeZone", None, *TIME_ZONES),
     }
-    _add_cron_job(tick, draft, spec, _podless_job())
+    _add_cron_job(cron_choices, draft, spec, _podless_job())
     draft.settings["begins"] = choices.choose("plane.begins", BOUNDARY_START_TIMES)
 
 

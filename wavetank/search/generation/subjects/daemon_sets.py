@@ -127,10 +127,10 @@ def daemon_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
     """A DaemonSet among orphaned pods and revisions, and others that select the same pods."""
     owner = _add_daemon_set(choices, draft, ("a", "aa"))
     add_old_revisions(choices, draft, owner)
-    places = choices.pick("orphans", "", "n1", "n1 n1", "n1 n2", "any")
-    for number, place in enumerate(places.split()):
+    orphan_nodes = choices.pick("orphans", "", "n1", "n1 n1", "n1 n2", "any")
+    for number, node in enumerate(orphan_nodes.split()):
         spec = plain_pod_spec(restart_policy="Never" if choices.flag("orphansFinish", 4) else None)
-        spec["nodeName"] = None if place == "any" else place
+        spec["nodeName"] = None if node == "any" else node
         draft.add("Pod", f"old-{number}", metadata={"labels": LABELS}, spec=spec)
     neighbour = choices.pick("neighbour", None, None, None, "selector", "namespace")
     if neighbour == "selector":

@@ -90,12 +90,14 @@ def _add_replica_set_edits(draft: ClusterDraft) -> None:
     draft.extend("deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in policies))
 
 
-def _add_earlier_revision(choices: Choices, draft: ClusterDraft, of: Manifest, number: int) -> None:
-    """Add an orphaned ReplicaSet like those of ``of``, under a name that it may need."""
+def _add_earlier_revision(
+    choices: Choices, draft: ClusterDraft, owner: Manifest, number: int
+) -> None:
+    """Add an orphaned ReplicaSet like those of ``owner``, under a name that it may need."""
     image = choices.pick("image", None, "web:0", "web:0", "web:bad", "web:1")
     if image is None:
         return
-    template, suffix = of["spec"]["template"], str(number % 2) if number < 3 else "old"
+    template, suffix = owner["spec"]["template"], str(number % 2) if number < 3 else "old"
     first, *others = template["spec"]["containers"]
     labels = LABELS | {POD_TEMPLATE_HASH_LABEL: suffix}
     desired = choices.pick("desired", None, 1, 2, 3)

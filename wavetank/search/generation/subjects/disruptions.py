@@ -42,8 +42,8 @@ def _add_budget(
         ),
     }
     if bound := choices.pick("bound", *bounds):
-        which, count = bound.split()
-        field = "minAvailable" if which == "min" else "maxUnavailable"
+        min_or_max, count = bound.split()
+        field = "minAvailable" if min_or_max == "min" else "maxUnavailable"
         spec[field] = int(count) if count.isdecimal() else count
     draft.add("PodDisruptionBudget", name, metadata={"namespace": namespace}, spec=spec)
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", evict=True))

@@ -41,10 +41,10 @@ def job_pod_template(
     """Return a template for pods that run to completion, and exit with one of ``exit_codes``."""
     choices = choices.within("pod")
     code, seconds = choices.pick("exit", *exit_codes), choices.pick("runs", None, 15, 15, 45)
-    lingers = choices.flag("lingers", 3)  # otherwise a deleted pod stops at once
-    spec = plain_pod_spec(_exiting_image(draft, seconds, code, 15 * lingers), restart_policy)
+    stops_slowly = choices.flag("lingers", 3)  # otherwise a deleted pod stops at once
+    spec = plain_pod_spec(_exiting_image(draft, seconds, code, 15 * stops_slowly), restart_policy)
     container = spec["containers"][0]
-    if lingers and seconds is None:
+    if stops_slowly and seconds is None:
         container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
     if choices.flag("readinessProbe", 5):
         container["readinessProbe"] = {"tcpSocket": {"port": 8080}}
@@ -201,12 +201,13 @@ def job_failure_policy(choices: Choices, draft: ClusterDraft) -> None:
         work, draft, spec | {"podFailurePolicy": {"rules": rules}, "podReplacementPolicy": None}
     )
     _allow_edits(draft, {"parallelism": 1})
-    marks = (
+    disruption_patches = (
         {"status": {"conditions": [_disruption_target_condition(each)]}}
         for each in ("True", "False")
     )
     draft.extend(
-        "patches", *(ObjectPatch("Pod", "default/*", m, "strategic", "status") for m in marks)
+        "patches",
+        *(ObjectPatch("Pod", "default/*", m, "strategic", "status") for m in disruption_patches),
     )
 
 
@@ -264,6 +265,7 @@ def finished_job(choices: Choices, draft: ClusterDraft) -> None:
         "completions": work.pick("completions", 0, 1),
         "backoffLimit": 0,
     }
+    # Made first, so that _add_job gets one of these values.
     work.pick("ttl", 20, 0, 5, 60, None)
     _add_job(work, draft, spec)
     _allow_edits(draft, *({"ttlSecondsAfterFinished": each} for each in (0, 30, 400, None)))

@@ -58,9 +58,9 @@ def _generate_container(
     if name.startswith("sidecar"):
         container["restartPolicy"] = "Always"
     if is_scripted:
-        ends = (3, 3, 12) if is_init else (None, None, None, 4, 4, 15, 610)
+        run_times = (3, 3, 12) if is_init else (None, None, None, 4, 4, 15, 610)
         behaviour = Behaviour(
-            ends_after=choices.pick("endsAfter", *ends),
+            ends_after=choices.pick("endsAfter", *run_times),
             exit_code=choices.pick("exitCode", *(0,) * (4 if is_init else 1), 1),
             stops_in=choices.pick("stopsIn", 0, 4, 30, None),
         )
@@ -165,7 +165,7 @@ def kubelet_admission(choices: Choices, draft: ClusterDraft) -> None:
         draft.extend(
             "patches", ObjectPatch("Node", "n1", {"metadata": {"labels": {"disk": value}}})
         )
-    initial = choices.pick("initialPods", 1, 2, 3, 0)
+    initial_count = choices.pick("initialPods", 1, 2, 3, 0)
     for number, name in enumerate(("b", "c", "d", "a")):  # name order differs from age order
         pod = choices.within(name)
         spec = plain_pod_spec(restart_policy=pod.pick("restartPolicy", None, None, "Never"))
@@ -179,7 +179,7 @@ def kubelet_admission(choices: Choices, draft: ClusterDraft) -> None:
         if pod.flag("lingers", 3):
             spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
         spec |= pod.choose("requires", NODE_REQUIREMENTS, first=6)
-        add_bare_pod(pod, draft, name, spec, later=number >= initial)
+        add_bare_pod(pod, draft, name, spec, later=number >= initial_count)
     draft.emphasis |= {"apply": 4, "time": 1}
 
 
@@ -196,15 +196,15 @@ def node_pressure(choices: Choices, draft: ClusterDraft) -> None:
     _add_node(choices, draft, n1)
     draft.add("PriorityClass", "high", value=1000)
     scarce = choices.pick("resource", "memory", "memory", "disk", "both")
-    initial = choices.pick("initialPods", 2, 3, 1)
+    initial_count = choices.pick("initialPods", 2, 3, 1)
     for number, name in enumerate(("a", "b", "c", "d")):
         pod = choices.within(name)
-        uses, grows = (
+        usage_bytes, growth_mib = (
             pod.pick("uses", 500, 400, 450, 100, 0, 950) * MIB,
             pod.pick("grows", 0, 0, 10),
         )
-        memory = (0, 0) if scarce == "disk" else (uses, grows * MIB)
-        disk = (0, 0) if scarce == "memory" else (uses, grows * MIB)
+        memory = (0, 0) if scarce == "disk" else (usage_bytes, growth_mib * MIB)
+        disk = (0, 0) if scarce == "memory" else (usage_bytes, growth_mib * MIB)
         behaviour = Behaviour(
             memory=memory[0],
             leaks=memory[1],
@@ -226,7 +226,7 @@ def node_pressure(choices: Choices, draft: ClusterDraft) -> None:
             "restartPolicy": _restart_policy(pod),
             "tolerations": [toleration] if pod.flag("tolerates", 5) else None,
         }
-        add_bare_pod(pod, draft, name, spec, later=number >= initial)
+        add_bare_pod(pod, draft, name, spec, later=number >= initial_count)
     draft.emphasis["apply"] = 3
 
 
@@ -266,8 +266,8 @@ def pod_references(choices: Choices, draft: ClusterDraft) -> None:
         spec.setdefault(second, []).append({"name": "second", "image": "web:1"})
     for kind in choices.pick("kinds", "ConfigMap", "Secret", "ConfigMap Secret").split():
         source = choices.within(kind)
-        user = spec[second][-1] if second and source.flag("inSecond") else spec["containers"][0]
-        _add_config_reference(source, spec, user, kind)
+        consumer = spec[second][-1] if second and source.flag("inSecond") else spec["containers"][0]
+        _add_config_reference(source, spec, consumer, kind)
         data = {"data": {"mode": "YQ=="}}
         states: dict[str, Manifest | None] = {
             "exists": data,

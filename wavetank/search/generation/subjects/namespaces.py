@@ -14,7 +14,7 @@ from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.revisions import HOLD_FINALIZER
 
-NAME, NEIGHBOUR = "shop", "shop2"
+NAME, SIMILAR_NAMESPACE = "shop", "shop2"
 """The namespace that is deleted, and one whose name begins alike."""
 
 NAMESPACED_OBJECTS: dict[str, Manifest] = {
@@ -40,21 +40,21 @@ def namespace_deletion(choices: Choices, draft: ClusterDraft) -> None:
     finalizers = ["example.com/cleanup", "kubernetes"] if choices.flag("finalizer", 6) else None
     metadata = _maybe_finalizer_metadata(choices, "held", 8)
     draft.add("Namespace", NAME, metadata=metadata, spec={"finalizers": finalizers})
-    inside = {"namespace": NAME}
+    in_namespace = {"namespace": NAME}
     for name in "ab":
         draft.add(
             "ConfigMap",
             name,
-            metadata=inside | _maybe_finalizer_metadata(choices, f"{name}.held", 4),
+            metadata=in_namespace | _maybe_finalizer_metadata(choices, f"{name}.held", 4),
         )
-    draft.add("ConfigMap", "late", later=True, metadata=inside)
+    draft.add("ConfigMap", "late", later=True, metadata=in_namespace)
     kinds = choices.pick("contents", "Secret", *NAMESPACED_OBJECTS, "all")
     for kind in NAMESPACED_OBJECTS if kinds == "all" else (kinds,):
-        metadata = inside | _maybe_finalizer_metadata(choices, "contents.held", 6)
+        metadata = in_namespace | _maybe_finalizer_metadata(choices, "contents.held", 6)
         draft.add(kind, "web", metadata=metadata, **NAMESPACED_OBJECTS[kind])
     if choices.flag("neighbour"):
-        draft.add("Namespace", NEIGHBOUR)
-        draft.add("ConfigMap", "a", metadata={"namespace": NEIGHBOUR})
+        draft.add("Namespace", SIMILAR_NAMESPACE)
+        draft.add("ConfigMap", "a", metadata={"namespace": SIMILAR_NAMESPACE})
     if choices.flag("nodes.present"):
         draft.nodes.append(node_manifest("n1"))
         for name, presence in (("p", "present"), ("q", "absent")):
@@ -63,7 +63,7 @@ def namespace_deletion(choices: Choices, draft: ClusterDraft) -> None:
         if choices.flag("plane.workload", 4):
             template = {"metadata": {"labels": {"app": "set"}}, "spec": plain_pod_spec()}
             spec = {"selector": {"matchLabels": {"app": "set"}}, "template": template}
-            draft.add("ReplicaSet", "set", metadata=inside, spec=spec)
+            draft.add("ReplicaSet", "set", metadata=in_namespace, spec=spec)
             controllers += ("replicaset-controller", "scheduler", "garbage-collector")
     if choices.flag("plane.accounts", 3):
         controllers.append("serviceaccount-controller")

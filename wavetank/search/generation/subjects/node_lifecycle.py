@@ -59,8 +59,8 @@ def unreachable_nodes(choices: Choices, draft: ClusterDraft) -> None:
     for name in ("a", "b")[: choices.pick("pods", 1, 2, 0)]:
         pod = choices.within(name)
         spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", NODE_FAILURE_TOLERATIONS)}
-        on = f"n{min(pod.pick('node', 1, 1, 2), len(zones))}"
-        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 5))
+        node_name = f"n{min(pod.pick('node', 1, 1, 2), len(zones))}"
+        add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", 5))
     problem = choices.pick("nodes.problem", "PIDPressure", "NetworkUnavailable", "MemoryPressure")
     draft.extend(
         "patches",
@@ -114,8 +114,8 @@ def taint_eviction(choices: Choices, draft: ClusterDraft) -> None:
     for name in ("a", "b", "c")[: choices.pick("pods", 1, 2, 3)]:
         pod = choices.within(name)
         spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", TAINT_TOLERATIONS)}
-        on = f"n{min(pod.pick('node', 1, 1, 2), len(draft.nodes))}"
-        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 4))
+        node_name = f"n{min(pod.pick('node', 1, 1, 2), len(draft.nodes))}"
+        add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", 4))
     add_pod_operations(draft)
     draft.emphasis |= {"time": 2.5, "patch_object": 2, "cordon": 5}
 
@@ -134,8 +134,8 @@ def pod_garbage_collection(choices: Choices, draft: ClusterDraft) -> None:
     for name in ("b", "c", "d", "a")[: choices.pick("pods", 1, 2, 3, 4)]:
         pod = choices.within(name)
         spec = _pod_spec(pod) | {"restartPolicy": pod.pick("policy", None, "Never", "Never")}
-        on = pod.pick("node", "n1", "n1", "n1", "n2", "n3", None)
-        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 3))
+        node_name = pod.pick("node", "n1", "n1", "n1", "n2", "n3", None)
+        add_bare_pod(pod, draft, name, spec, node=node_name, later=pod.flag("later", 3))
     add_pod_operations(draft)
     evicted = {"status": {"phase": "Failed", "reason": "Evicted"}}
     draft.extend(

@@ -53,8 +53,8 @@ def _allow_deletions(draft: ClusterDraft, kind: str, pattern: str) -> None:
 def owner_graph(choices: Choices, draft: ClusterDraft) -> None:
     """ConfigMaps and ClusterRoles that own each other: chains, diamonds, cycles, invalid owners."""
     for name, options in OWNER_REFERENCE_OPTIONS.items():
-        own = choices.within(name)
-        finalizer = own.pick(
+        object_choices = choices.within(name)
+        finalizer = object_choices.pick(
             "finalizer",
             *(None,) * 6,
             HOLD_FINALIZER,
@@ -63,10 +63,12 @@ def owner_graph(choices: Choices, draft: ClusterDraft) -> None:
             "foregroundDeletion",
         )
         metadata: Manifest = {
-            "ownerReferences": [_owner_reference(each) for each in own.pick("owners", *options)],
+            "ownerReferences": [
+                _owner_reference(each) for each in object_choices.pick("owners", *options)
+            ],
             "finalizers": [finalizer],
         }
-        if name == "d" and own.flag("elsewhere", 3):
+        if name == "d" and object_choices.flag("elsewhere", 3):
             metadata["namespace"] = "other"
         draft.add("ConfigMap" if name in CONFIG_MAPS else "ClusterRole", name, metadata=metadata)
     for owners in ("", "A", "a", "B", "D", "AD"):

@@ -39,8 +39,10 @@ def preemption(choices: Choices, draft: ClusterDraft) -> None:
     draft.extend("patches", *NODE_PATCHES)
     rules = ("port", "away host", "away zone", "near host", "spread zone", "on n1")
     cpu = ("2", "1", "1", "500m")
-    for own, spec in add_competing_pods(choices, draft, rules, ("lingers",) * 4, cpu, (2, 3, 4, 5)):
-        add_priority(own, draft, spec, "", "", "high", *PRIORITY_CLASSES)
+    for pod_choices, spec in add_competing_pods(
+        choices, draft, rules, ("lingers",) * 4, cpu, (2, 3, 4, 5)
+    ):
+        add_priority(pod_choices, draft, spec, "", "", "high", *PRIORITY_CLASSES)
     if choices.flag("budget", 3):
         budget = choices.within("budget")
         fields = {

@@ -16,7 +16,7 @@ from wavetank.search.generation.revisions import HOLD_FINALIZER, LABELS
 
 RESOURCE_QUOTA_CONTROLLER = "resourcequota-controller"
 
-POD_LIMITS: dict[str, Manifest] = {
+POD_QUOTA_LIMITS: dict[str, Manifest] = {
     "pods2": {"pods": "2"},
     "pods1": {"pods": "1"},
     "pods0": {"pods": "0"},
@@ -64,7 +64,7 @@ def _add_pod_quota(
     choices: Choices, draft: ClusterDraft, name: str, namespace: str = "default"
 ) -> None:
     scope = choices.choose("scope", SCOPES, first=8)
-    hard = choices.choose("hard", POD_LIMITS, first=2)
+    hard = choices.choose("hard", POD_QUOTA_LIMITS, first=2)
     if scope:  # validation allows only these entries together with a scope
         hard = {k: v for k, v in hard.items() if k.endswith(("pods", "cpu", "memory"))}
     draft.add("ResourceQuota", name, metadata={"namespace": namespace}, spec={"hard": hard} | scope)
@@ -130,7 +130,7 @@ def pod_quota(choices: Choices, draft: ClusterDraft) -> None:
 
 _FAST_CLASS_QUOTA_PREFIX = "fast.storageclass.storage.k8s.io"
 
-OBJECT_LIMITS: dict[str, Manifest] = {
+OBJECT_QUOTA_LIMITS: dict[str, Manifest] = {
     "services": {"services": "2", "services.nodeports": "2", "services.loadbalancers": "1"},
     "noPorts": {"services.nodeports": "0", "count/services": "3"},
     "claims": {"persistentvolumeclaims": "2", "requests.storage": "3Gi"},
@@ -174,19 +174,19 @@ def _counted_objects(choices: Choices, limits: str) -> dict[str, Manifest]:
 
 def object_quota(choices: Choices, draft: ClusterDraft) -> None:
     """Services, claims and other objects under a quota, whose usage changes on updates too."""
-    limits = choices.pick("plane.limits", "services", *OBJECT_LIMITS)
-    hard = OBJECT_LIMITS[limits]
+    limits = choices.pick("plane.limits", "services", *OBJECT_QUOTA_LIMITS)
+    hard = OBJECT_QUOTA_LIMITS[limits]
     if choices.flag("exhausted", 5):
         hard = dict.fromkeys(hard, "0")
     draft.add("ResourceQuota", "quota", spec={"hard": hard})
     controllers = [RESOURCE_QUOTA_CONTROLLER]
     for name in "abc":
-        own = choices.within(name)
+        object_choices = choices.within(name)
         metadata = {
-            "finalizers": [HOLD_FINALIZER] if own.flag("held", 6) else None,
-            "namespace": own.pick("namespace", *("default",) * 7, "other"),
+            "finalizers": [HOLD_FINALIZER] if object_choices.flag("held", 6) else None,
+            "namespace": object_choices.pick("namespace", *("default",) * 7, "other"),
         }
-        for kind, fields in _counted_objects(own, limits).items():
+        for kind, fields in _counted_objects(object_choices, limits).items():
             draft.add(kind, name, later=name != "a", metadata=metadata, **fields)
             allow_finalizer_removal(draft, kind, "default/*")
     if limits == "workloads":
@@ -205,7 +205,9 @@ def workload_quota(choices: Choices, draft: ClusterDraft) -> None:
     """Two ReplicaSets that compete for the last pods that one or two quotas allow."""
     add_nodes(choices, draft, ("a",))
     for name in ("quota", "second")[: choices.pick("quotas", 1, 2)]:
-        hard = choices.choose(f"{name}.hard", {k: POD_LIMITS[k] for k in ("pods2", "pods1", "cpu")})
+        hard = choices.choose(
+            f"{name}.hard", {k: POD_QUOTA_LIMITS[k] for k in ("pods2", "pods1", "cpu")}
+        )
         draft.add("ResourceQuota", name, spec={"hard": hard})
     for name in ("web", "db"):
         template = {"metadata": {"labels": {"app": name}}, "spec": plain_pod_spec()}

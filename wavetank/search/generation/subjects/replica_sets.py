@@ -136,6 +136,7 @@ def pod_adoption(choices: Choices, draft: ClusterDraft) -> None:
     _add_replica_set(choices.within("web"), draft, "web", 1, 2, 0)
     for name in ("stray", "extra"):
         _add_bare_pod(choices, draft, name)
+    # The namespace and name of the second ReplicaSet.
     rivals = {"absent": None, "overlapping": ("default", "www"), "namesake": ("other", "web")}
     if rival := choices.choose("rival", rivals, first=2):
         _add_replica_set(choices.within("rival"), draft, rival[1], 1, 0, namespace=rival[0])
@@ -149,6 +150,7 @@ def pod_adoption(choices: Choices, draft: ClusterDraft) -> None:
 
 def scale_down(choices: Choices, draft: ClusterDraft) -> None:
     """A workload whose pods differ in node, readiness, deletion cost, restarts and age."""
+    # One digit per node: the number of pods that it can hold.
     capacities = choices.pick("nodes.capacities", "9", "99", "19", "21", "2")
     draft.nodes += (node_manifest(f"n{n}", pods=int(pods)) for n, pods in enumerate(capacities, 1))
     web = choices.within("web")

@@ -70,24 +70,24 @@ def _resize_spec_patch(choices: Choices, size: int) -> Manifest:
 
 def _pod_spec(choices: Choices, name: str, sizes: Sequence[int]) -> Manifest:
     """Return the spec of a pod that has one of these sizes."""
-    own, layout, resource = (
+    pod_choices, layout, resource = (
         choices.within(name),
         _pick_resource_layout(choices),
         _pick_resized_resource(choices),
     )
-    part = _resize_spec_patch(choices, own.pick("size", *sizes))
+    size_patch = _resize_spec_patch(choices, pod_choices.pick("size", *sizes))
     web: Manifest = {"name": "web", "image": "web:1"}
     helper: Manifest = {"name": "helper", "image": "helper:1"}
-    if own.flag("lingers", 3):
+    if pod_choices.flag("lingers", 3):
         web["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
     if layout == "podLevel":
-        return part | {"containers": [web]}
+        return size_patch | {"containers": [web]}
     if layout == "second":
-        return {"containers": [web, helper | part["containers"][0]]}
+        return {"containers": [web, helper | size_patch["containers"][0]]}
     if layout == "sidecar":
-        sidecar = helper | part["initContainers"][0] | {"restartPolicy": "Always"}
+        sidecar = helper | size_patch["initContainers"][0] | {"restartPolicy": "Always"}
         return {"containers": [web], "initContainers": [sidecar]}
-    web |= part["containers"][0]
+    web |= size_patch["containers"][0]
     if layout == "guaranteed":
         other = {"memory": "64Mi"} if resource == "cpu" else {"cpu": "100m"}
         web = deep_merge_json(web, {"resources": {"requests": other, "limits": other}})
@@ -127,12 +127,12 @@ def scheduled_resize(choices: Choices, draft: ClusterDraft) -> None:
     draft.nodes += (node_manifest(name, memory="2Gi") for name in names)
     _allow_resizes(choices, draft)
     for name in "abcd"[: choices.pick("pods", 3, 2, 4)]:
-        own, spec = (
+        pod_choices, spec = (
             choices.within(name),
             _pod_spec(choices, name, (*INITIAL_SIZE_PERCENTS, 100, 150)),
         )
-        add_priority(own, draft, spec, "", "", "high", "medium")
-        draft.add("Pod", name, later=name != "a" and own.flag("later"), spec=spec)
+        add_priority(pod_choices, draft, spec, "", "", "high", "medium")
+        draft.add("Pod", name, later=name != "a" and pod_choices.flag("later"), spec=spec)
     add_scheduler(choices, draft, "no preemption", "most allocated")
 
 

@@ -64,8 +64,8 @@ def topology_spread(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with hard spread constraints, where some domains are full, tainted or not selected."""
     traits = ("pool", "other pool", "no zone", "tainted", "cordoned", "one pod", "avoided")
     _add_nodes(choices, draft, ("ab", "ab", "aab", "abc"), *traits)
-    others = ("on n1", "zone a", "lingers", "spread host", "tolerates")
-    add_competing_pods(choices, draft, SPREAD_RULES, others, counts=(3, 2, 4, 5))
+    other_rules = ("on n1", "zone a", "lingers", "spread host", "tolerates")
+    add_competing_pods(choices, draft, SPREAD_RULES, other_rules, counts=(3, 2, 4, 5))
     add_scheduler(choices, draft, "1.20")
 
 
@@ -73,8 +73,8 @@ def node_scoring(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with preferences, on several feasible nodes that differ."""
     traits = ("pool", "no zone", "avoided", "large", "much memory", "gpu", "has image")
     _add_nodes(choices, draft, ("ab", "aab"), *traits, "has latest image")
-    others = ("memory", "gpu", "init", "tolerates key", "near zone", "prefers spread host")
-    add_competing_pods(choices, draft, PREFERENCE_RULES, others, ("100m", "500m", "1", ""))
+    other_rules = ("memory", "gpu", "init", "tolerates key", "near zone", "prefers spread host")
+    add_competing_pods(choices, draft, PREFERENCE_RULES, other_rules, ("100m", "500m", "1", ""))
     profiles = ("most allocated", "shaped", "weighs gpus", "weighs images", "prefers pool")
     add_scheduler(choices, draft, *profiles, "no scores", "no taint score")
 

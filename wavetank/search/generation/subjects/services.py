@@ -16,7 +16,7 @@ from wavetank.search.generation.nodes import ZONE_LABEL, add_nodes, node_manifes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.revisions import HOLD_FINALIZER, LABELS
 
-SLICES, ENDPOINTS = "endpointslice-controller", "endpoint-controller"
+ENDPOINT_SLICE_CONTROLLER, ENDPOINTS_CONTROLLER = "endpointslice-controller", "endpoint-controller"
 
 SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
 
@@ -137,13 +137,13 @@ def service_endpoints(choices: Choices, draft: ClusterDraft) -> None:
     allow_finalizer_removal(draft, "Service", "default/*")
     _allow_slice_changes(draft)
     controllers = {
-        "slices": (SLICES,),
-        "collected": (SLICES, "garbage-collector"),
-        "endpoints": (ENDPOINTS,),
-        "all": (SLICES, ENDPOINTS, "garbage-collector"),
+        "slices": (ENDPOINT_SLICE_CONTROLLER,),
+        "collected": (ENDPOINT_SLICE_CONTROLLER, "garbage-collector"),
+        "endpoints": (ENDPOINTS_CONTROLLER,),
+        "all": (ENDPOINT_SLICE_CONTROLLER, ENDPOINTS_CONTROLLER, "garbage-collector"),
     }
     running = choices.choose("plane.controllers", controllers)
-    if ENDPOINTS in running:
+    if ENDPOINTS_CONTROLLER in running:
         draft.extend("patches", ObjectPatch("Endpoints", "default/*", {"subsets": None}))
         draft.extend("deletions", ObjectDeletion("Endpoints", "default/*"))
         if choices.flag("manual", 4):
@@ -164,7 +164,7 @@ def slice_packing(choices: Choices, draft: ClusterDraft) -> None:
     _set_max_endpoints_per_slice(choices, draft, 2, 3, 1)
     allow_pod_changes(draft)
     _allow_slice_changes(draft)
-    run_only_controllers(draft, SLICES)
+    run_only_controllers(draft, ENDPOINT_SLICE_CONTROLLER)
     draft.emphasis |= {"patch_object": 2, "time": 0.3}
 
 
@@ -185,7 +185,7 @@ def workload_service(choices: Choices, draft: ClusterDraft) -> None:
     _set_max_endpoints_per_slice(choices, draft, 0, 1)
     allow_finalizer_removal(draft, "Service", "default/*")
     if choices.flag("plane.endpoints"):
-        draft.controllers.add(ENDPOINTS)
+        draft.controllers.add(ENDPOINTS_CONTROLLER)
     draft.emphasis |= {"roll_out": 2, "delete_pod": 2, "lose_readiness": 2}
 
 

@@ -59,19 +59,20 @@ def claim_binding(choices: Choices, draft: ClusterDraft) -> None:
 def volume_scheduling(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that share claims and disks, on nodes in different zones with attach limits."""
     add_varied_nodes(choices, draft, ("a", "ab", "ab"), ("no zone", "cordoned"))
+    # The patches that change or remove a node's zone.
     draft.extend("patches", *NODE_PATCHES[2:5])
     add_storage(choices, draft, (0, 1, 2))
     add_attach_limits(choices, draft)
     claims = _add_claims(choices, draft, 1, 2, 2)
     rules = ("on n1", "on n2", "lingers", "never restarts")
-    for own, spec in add_competing_pods(choices, draft, rules, counts=(1, 2, 2, 3)):
-        names = own.pick("volumes", *claims * 5, "+".join(claims), "", *_INLINE_DISKS)
+    for pod_choices, spec in add_competing_pods(choices, draft, rules, counts=(1, 2, 2, 3)):
+        names = pod_choices.pick("volumes", *claims * 5, "+".join(claims), "", *_INLINE_DISKS)
         for name in filter(None, names.split("+")):
             if name in _INLINE_DISKS:
                 spec["volumes"] = [{"name": "inline", **_INLINE_DISKS[name]}]
             else:
                 add_claim_volume(draft, spec, name)
-        add_priority(own, draft, spec, "", "", "", "high")
+        add_priority(pod_choices, draft, spec, "", "", "", "high")
     add_scheduler(choices, draft, "short bind timeout")
     draft.emphasis |= {"delete_object": 2, "cut_node": 3, "crash_node": 3}
 

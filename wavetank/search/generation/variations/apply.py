@@ -1,8 +1,8 @@
 """Chooses variations and applies them to a draft.
 
-Each group is one choice, ``vary.GROUP``, and a recipe may join several of its options
-with ``+``. ``vary.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``,
-``field`` has the boundary values and ``rule`` the placement rules.
+Each group is one choice, ``vary.GROUP``, and a recipe may join several of its options with ``+``.
+``vary.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``, ``field`` has the
+boundary values and ``rule`` the placement rules.
 
 An initial object stays as it was if a variation would make it invalid. An edit may be invalid.
 """
@@ -58,8 +58,8 @@ def add_variations(choices: Choices, draft: ClusterDraft, offered: bool = True) 
         if not _variation_targets(draft, group):
             continue
         names = variation_names(draft, group) if offered else ()
-        plain = ("",) * (len(names) * (VARIATION_ODDS.get(group, 8) - 1) or 1)
-        for name in filter(None, choices.pick(group, *plain, *names).split("+")):
+        no_variation = ("",) * (len(names) * (VARIATION_ODDS.get(group, 8) - 1) or 1)
+        for name in filter(None, choices.pick(group, *no_variation, *names).split("+")):
             apply_variation(draft, group, name, choices.pick(f"{group}.on", "all", *TARGET_SLICES))
 
 
@@ -70,7 +70,7 @@ def variation_groups() -> Sequence[str]:
 
 def variation_names(draft: ClusterDraft, group: str) -> Sequence[str]:
     """Return the names of a group's variations, or none if the draft has no object for them."""
-    targets = [manifests[at] for manifests, at in _variation_targets(draft, group)]
+    targets = [manifests[index] for manifests, index in _variation_targets(draft, group)]
     if group == "field":
         return tuple(
             dict.fromkeys(name for each in targets for name in boundary_change_names(each))
@@ -88,16 +88,16 @@ def apply_variation(
     """Apply a variation to ``all`` objects that it changes, or to the ``first`` or ``last``."""
     variation = predefined_variations().get(group, {}).get(name, {})
     changes = [
-        (manifests, at, new)
-        for manifests, at in _variation_targets(draft, group)
-        if (new := _with_variation(manifests[at], group, name, variation)) != manifests[at]
+        (manifests, index, new)
+        for manifests, index in _variation_targets(draft, group)
+        if (new := _with_variation(manifests[index], group, name, variation)) != manifests[index]
     ]
-    for manifests, at, new in changes[TARGET_SLICES[on]]:
+    for manifests, index, new in changes[TARGET_SLICES[on]]:
         is_duplicate = manifest_identity(new) in map(manifest_identity, manifests)
         if not _is_usable_manifest(json.dumps(new), is_edit):
             continue
         if not variation.get("$copy"):
-            manifests[at] = new
+            manifests[index] = new
         elif not is_duplicate:
             manifests.append(new)
     _add_objects(draft, variation.get("$objects", ()))
@@ -120,9 +120,9 @@ def _variation_targets(draft: ClusterDraft, group: str) -> list[tuple[list[Manif
         lists += [draft.nodes, draft.spare_nodes]
     needs_pod = group in POD_VARIATION_GROUPS or group == "neighbours"
     return [
-        (manifests, at)
+        (manifests, index)
         for manifests in lists
-        for at, each in enumerate(manifests)
+        for index, each in enumerate(manifests)
         if (pod_or_template_of(each) if needs_pod else group in (each["kind"], "metadata", "field"))
     ]
 
@@ -144,6 +144,7 @@ def _with_derived_node_ports(new: Manifest) -> Manifest:
     """Derive a Service's node ports from its name. Simulated users bypass the port allocator."""
     for port in new["spec"].get("ports") or () if new["kind"] == "Service" else ():
         if port.get("nodePort"):
+            # The default node port range is 30000 to 32767.
             port["nodePort"] = 30_000 + crc32(repr(manifest_identity(new)).encode()) % 2768
     return new
 

@@ -58,6 +58,12 @@ def _substitute_name(value: Any, name: str) -> Any:
 
 
 def _set_at_path(data: Any, path: Sequence[str], value: Any) -> None:
+    """Set a value at a variation's path, in place.
+
+    ``*`` stands for every item of a list and ``0`` for the first. A final key with ``+`` appends to
+    a list, and a mapping is merged into an existing one. Missing keys are added, unless the rest of
+    the path has ``*``, ``0`` or a key that ends in ``?``.
+    """
     step, *rest = path
     key = step.rstrip("?+")
     if step in ("*", "0"):

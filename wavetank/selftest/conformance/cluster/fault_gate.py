@@ -33,17 +33,17 @@ class FaultGate:
 
     def __init__(self, counts: Sequence[str] = ()) -> None:
         self.held: set[str] = set()
-        self._counts = counts
+        self._counted_requests = counts
         self._refused: dict[str, range] = {}
-        self._asked, self._passed = Counter[str](), Counter[str]()
+        self._received, self._passed = Counter[str](), Counter[str]()
 
     @property
     def is_idle(self) -> bool:
         """Whether the gate has nothing to hold, reject or count."""
-        return not (self.held or self._refused or self._counts)
+        return not (self.held or self._refused or self._counted_requests)
 
     def obey(self, order: str, what: str, verb: str, how: Any) -> None:
-        """Apply one of :data:`GATE_COMMANDS`.
+        """Apply ``order``, one of :data:`GATE_COMMANDS`, to the kind ``what``.
 
         For ``REFUSE``, ``how`` may give the number of requests to let through first (``after``) and
         the number to reject (``times``).
@@ -54,15 +54,15 @@ class FaultGate:
         elif order == "FREE":
             self.held.discard(what)
         elif order == "REFUSE":
-            first = self._asked[request] + how.get("after", 0) + 1
+            first = self._received[request] + how.get("after", 0) + 1
             self._refused[request] = range(first, first + how.get("times", sys.maxsize))
         else:
             self._refused.pop(request, None)
 
     def lets_pass(self, request: str) -> bool:
         """Return whether the request reaches the API server. If not, the response is 503."""
-        self._asked[request] += 1
-        passes = self._asked[request] not in self._refused.get(request, ())
+        self._received[request] += 1
+        passes = self._received[request] not in self._refused.get(request, ())
         self._passed[request] += passes
         return passes
 
@@ -76,6 +76,6 @@ class FaultGate:
         return [
             {"kind": "Request", "metadata.name": each}
             | {"times": passed[each] if each.startswith(("create", "delete")) else "some"}
-            for each in self._counts
+            for each in self._counted_requests
             if passed[each]
         ]

@@ -25,6 +25,7 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
 _API_PATH_PATTERN = re.compile(
     r"/(?:api|apis/[^/]+)/\w+(?:/namespaces/[^/]+(?!/status|/finalize))?/(\w+)(?:/[^/?]+(/\w+)?)?"
 )
+"""Matches an API path. Group 1 is the plural resource, and group 2 the subresource."""
 
 
 class FaultInjectingProxy(ThreadingHTTPServer):
@@ -81,42 +82,42 @@ class _ProxyRequestHandler(BaseHTTPRequestHandler):
     server: FaultInjectingProxy
 
     def handle(self) -> None:
-        self._behind = self.server.behind.connect()
-        self._behind.timeout = None
+        self._upstream = self.server.behind.connect()
+        self._upstream.timeout = None
         with suppress(OSError, HTTPException):
             super().handle()
-        self._behind.close()
+        self._upstream.close()
 
-    def _pass_on(self) -> None:
+    def _forward(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if not self.path.startswith(self.server.secret):
             return self._answer(401)
         # A watch that ends would lose the events that are held.
         path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=86400", self.path)
         path = path.removeprefix(self.server.secret)
-        named = _API_PATH_PATTERN.match(path)
-        what = KIND_BY_PLURAL.get(named[1], "") + (named[2] or "") if named else ""
+        match = _API_PATH_PATTERN.match(path)
+        resource = KIND_BY_PLURAL.get(match[1], "") + (match[2] or "") if match else ""
         # Event objects are numerous and are not compared.
-        if named and named[1] == "events" and self.command in ("POST", "PATCH"):
+        if match and match[1] == "events" and self.command in ("POST", "PATCH"):
             return self._answer(403)
         if not self.server.lets_pass(
-            f"{VERB_BY_HTTP_METHOD[self.command]} {what}", path.encode() + body
+            f"{VERB_BY_HTTP_METHOD[self.command]} {resource}", path.encode() + body
         ):
             return self._answer(503)
         headers = {
             key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers
         }
-        self._behind.request(self.command, path, body, self.server.behind.headers | headers)
-        response = self._behind.getresponse()
+        self._upstream.request(self.command, path, body, self.server.behind.headers | headers)
+        response = self._upstream.getresponse()
         content_type = response.getheader("Content-Type", "")
         if "watch=true" not in path or response.status != 200:
             return self._answer(response.status, content_type, response.read())
         self._answer(200, content_type, None)
         while event := _read_watch_event(response, content_type):
-            self.server.tell(self.wfile, what, event)
+            self.server.tell(self.wfile, resource, event)
         return None
 
-    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _pass_on  # noqa: N815
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _forward  # noqa: N815
 
     def _answer(self, code: int, form: str = "text/plain", body: bytes | None = b"") -> None:
         """Send a response. If ``body`` is None, send only the headers of a stream."""
@@ -130,8 +131,8 @@ class _ProxyRequestHandler(BaseHTTPRequestHandler):
         self.wfile.write(body or b"")
 
 
-def _read_watch_event(response: HTTPResponse, form: str) -> bytes:
-    if "protobuf" not in form:
+def _read_watch_event(response: HTTPResponse, content_type: str) -> bytes:
+    if "protobuf" not in content_type:
         return response.readline()
     length = response.read(4)
     return length + response.read(int.from_bytes(length))

@@ -77,7 +77,10 @@ _COMMON_FLAGS = ("--kube-api-qps=500", "--kube-api-burst=500")
 
 @contextmanager
 def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[FaultInjectingProxy]:
-    """Run the programs in this folder until the end of the block. Raises ``BadInput``."""
+    """Run the programs in this folder until the end of the block. Raises ``BadInput``.
+
+    ``besides`` names controllers to run in addition to ``CONTROLLERS``.
+    """
     require_programs(folder, "kube-apiserver", *FLAGS_BY_PROGRAM)
     with (
         run_api_server(str(folder / "kube-apiserver"), None, FEATURE_GATES) as server,
@@ -115,32 +118,32 @@ def record_scenarios(
     """
     server, start = proxy.behind, int(time.time()) + 2
     send = SequenceRecorder(server, f"from-{start}", managed=False).unrecorded
-    stories, scripts, free = [], [], start
-    for place, plot in enumerate(plots):
+    recordings, scripts, all_done_at = [], [], start
+    for index, spec in enumerate(plots):
         name, begins = (
-            f"{plot.name}-{len(proxy.gates):04}",
-            start + place // SCENARIO_STARTS_PER_SECOND,
+            f"{spec.name}-{len(proxy.gates):04}",
+            start + index // SCENARIO_STARTS_PER_SECOND,
         )
-        if plot.alone:
-            scripts.append((free, _clear_cluster(send)))
-            begins = free + ROUND_SECONDS
-        free = max(free, begins + ROUND_SECONDS * plot.rounds)
-        stories.append(story := plot.story(name, server.release, begins))
-        stage = ScenarioClient(send, story)
-        proxy.gates[name.encode()] = stage.gate
-        scripts.append((begins, _record_rounds(stage, plot, story["rounds"])))
+        if spec.alone:
+            scripts.append((all_done_at, _clear_cluster(send)))
+            begins = all_done_at + ROUND_SECONDS
+        all_done_at = max(all_done_at, begins + ROUND_SECONDS * spec.rounds)
+        recordings.append(recording := spec.story(name, server.release, begins))
+        client = ScenarioClient(send, recording)
+        proxy.gates[name.encode()] = client.gate
+        scripts.append((begins, _record_rounds(client, spec, recording["rounds"])))
     for _ in run_timed_coroutines(scripts, max_delay=MAX_DELAY_SECONDS):
         proxy.release()
-        yield stories
+        yield recordings
 
 
 def _clear_cluster(send: RequestSender) -> TimedCoroutine:
     """Delete the nodes and pods of all scenarios so far."""
     pods = send("GET", "/api/v1/pods", None, JSON_CONTENT_TYPE)[1]["items"]
-    for space in {each["metadata"]["namespace"] for each in pods}:
+    for namespace in {each["metadata"]["namespace"] for each in pods}:
         send(
             "DELETE",
-            f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0",
+            f"/api/v1/namespaces/{namespace}/pods?gracePeriodSeconds=0",
             None,
             JSON_CONTENT_TYPE,
         )
@@ -148,18 +151,18 @@ def _clear_cluster(send: RequestSender) -> TimedCoroutine:
     yield from ()
 
 
-def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> TimedCoroutine:
+def _record_rounds(client: ScenarioClient, spec: ScenarioSpec, rounds: list[Any]) -> TimedCoroutine:
     """Alternate moves and snapshots, appending to ``rounds``."""
     before = list[Any]()
-    for number in range(plot.rounds):
-        made, refused = plot.moves(stage, number), []
-        for move in made:
-            refused.append(stage.move(*move))
-            yield time.time() + STEP_INTERVAL_SECONDS * min(1, 10 / len(made))
-        ends = stage.begins + ROUND_SECONDS * (number + 1)
+    for number in range(spec.rounds):
+        moves, refused = spec.moves(client, number), []
+        for move in moves:
+            refused.append(client.move(*move))
+            yield time.time() + STEP_INTERVAL_SECONDS * min(1, 10 / len(moves))
+        ends = client.begins + ROUND_SECONDS * (number + 1)
         yield ends - 0.5
-        now = stage.look()
-        seen = [before.index(each) if each in before else each for each in now]
-        rounds.append({"moves": made, "seen": seen, "refused": list(filter(None, refused))})
-        before = now
+        snapshot = client.look()
+        compressed = [before.index(each) if each in before else each for each in snapshot]
+        rounds.append({"moves": moves, "seen": compressed, "refused": list(filter(None, refused))})
+        before = snapshot
         yield ends

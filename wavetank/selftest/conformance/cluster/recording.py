@@ -22,36 +22,37 @@ from wavetank.selftest.conformance.json_lines import read_json_lines
 
 def read_scenarios(path: Path) -> Iterator[Any]:
     """Yield the scenarios of a file. Raises :class:`BadInput` with the file and line."""
-    for number, story in read_json_lines(path, "one recorded scenario"):
-        match story:
+    for number, scenario in read_json_lines(path, "one recorded scenario"):
+        match scenario:
             case {"name": str(), "release": str(), "begins": int(), "kinds": [*_], "rounds": [*_]}:
-                why = _validate_scenario(story)
+                problem = _validate_scenario(scenario)
             case _:
-                why = "expected an object with name, release, begins, kinds and rounds"
-        if why:
-            raise BadInput(f"{path}:{number}: {why}")
-        yield story
+                problem = "expected an object with name, release, begins, kinds and rounds"
+        if problem:
+            raise BadInput(f"{path}:{number}: {problem}")
+        yield scenario
 
 
-def _validate_scenario(story: Any) -> str:
-    if story["release"] not in RELEASES:
+def _validate_scenario(scenario: Any) -> str:
+    if scenario["release"] not in RELEASES:
         return f"release: expected one of {', '.join(RELEASES)}"
-    if not all(str(kind) in KINDS for kind in story["kinds"]):
+    if not all(str(kind) in KINDS for kind in scenario["kinds"]):
         return "kinds: expected built-in kinds such as Pod"
-    besides = story.get("besides", [])
-    if not isinstance(besides, list) or not all(
-        str(each) in OPTIONAL_CONTROLLERS for each in besides
+    extra_controllers = scenario.get("besides", [])
+    if not isinstance(extra_controllers, list) or not all(
+        str(each) in OPTIONAL_CONTROLLERS for each in extra_controllers
     ):
         return (
             "besides: expected a list of controllers; choose from: "
             f"{', '.join(OPTIONAL_CONTROLLERS)}"
         )
+    # Moves and unchanged objects refer to the previous round's snapshot by index.
     indexes = range(0)
-    for number, each in enumerate(story["rounds"]):
+    for number, each in enumerate(scenario["rounds"]):
         match each:
             case {"moves": [*moves], "seen": [*seen]} if all(
                 isinstance(obj, dict) or obj in indexes for obj in seen
-            ) and all(_is_valid_step(move, indexes) for move in moves):
+            ) and all(_is_valid_move(move, indexes) for move in moves):
                 indexes = range(len(seen))
             case _:
                 return (
@@ -61,10 +62,12 @@ def _validate_scenario(story: Any) -> str:
     return ""
 
 
-def _is_valid_step(move: Any, indexes: range) -> bool:
+def _is_valid_move(move: Any, indexes: range) -> bool:
     match move:
-        case [str(), str(what), str() | int() as which, {}]:
-            return what.partition("/")[0] in KINDS and (isinstance(which, str) or which in indexes)
+        case [str(), str(resource), str() | int() as name_or_index, {}]:
+            return resource.partition("/")[0] in KINDS and (
+                isinstance(name_or_index, str) or name_or_index in indexes
+            )
         case _:
             return False
 

@@ -119,19 +119,21 @@ def _failure_invariant_checker() -> Checker[ControlPlane]:
 class _ModelCluster:
     """A modelled control plane without kubelets, whose controllers catch up after each write.
 
-    ``refused`` is the share of the controllers' requests that fail. ``broken`` collects the
-    invariant violations.
+    ``refused`` is the share of the controllers' requests that fail. ``broken`` collects
+    the invariant violations.
     """
 
     def __init__(self, story: Any, refused: float = 0) -> None:
         self.stage = ScenarioClient(self.send, story)
         begins, self._gate = self.stage.begins, self.stage.gate
-        besides = [each for name in story.get("besides", ()) for each in OPTIONAL_CONTROLLERS[name]]
+        extra_controllers = [
+            each for name in story.get("besides", ()) for each in OPTIONAL_CONTROLLERS[name]
+        ]
         config = KubeConfig(
             nodes=(),
             objects=(),
             controllers=(
-                *(each.name for each in (*DEFAULT_CONTROLLERS, *besides)),
+                *(each.name for each in (*DEFAULT_CONTROLLERS, *extra_controllers)),
                 CLIENTS_PROCESS,
             ),
             disabled_admission_plugins=(SERVICE_ACCOUNT_PLUGIN,),
@@ -146,7 +148,7 @@ class _ModelCluster:
             complete_cluster_config(config, FEATURE_GATES, storage_class=False)
         )
         self.broken: list[str] = []
-        self._refused, self._random = refused, Random(begins)
+        self._failure_rate, self._random = refused, Random(begins)
         self._readings = _failure_invariant_checker().start(self.plane)[0]
 
     def send(self, method: str, path: str, body: Any, type: str) -> tuple[int, Any]:
@@ -166,32 +168,35 @@ class _ModelCluster:
 
     def wait(self, seconds: int) -> None:
         while seconds:
-            passing = min((seconds, *pending_timer_delays(self.plane)))
-            self.plane = _control_plane_model().step(self.plane, PassTime(passing)).state
-            seconds -= passing
+            step_seconds = min((seconds, *pending_timer_delays(self.plane)))
+            self.plane = _control_plane_model().step(self.plane, PassTime(step_seconds)).state
+            seconds -= step_seconds
             self._catch_up()
 
     def _catch_up(self) -> None:
-        in_vain = 0
+        passes_without_write = 0
         for _ in range(MAX_CONTROLLER_PASSES):
             revision, faults = self.plane.store.revision, self.plane.faults
             for action in map(CatchUp, self.plane.names):
                 if _control_plane_model().why_not(self.plane, action) is None:
-                    self._work(action)
-            in_vain = in_vain + 1 if revision == self.plane.store.revision else 0
-            if in_vain > (0 if faults == self.plane.faults else MAX_REJECTED_PASSES):
+                    self._catch_up_process(action)
+            passes_without_write = (
+                passes_without_write + 1 if revision == self.plane.store.revision else 0
+            )
+            # Stop after a pass without a write, unless a request was rejected and may be retried.
+            if passes_without_write > (0 if faults == self.plane.faults else MAX_REJECTED_PASSES):
                 return
 
-    def _work(self, action: CatchUp) -> None:
-        if not self._refused and self._gate.is_idle:
+    def _catch_up_process(self, action: CatchUp) -> None:
+        if not self._failure_rate and self._gate.is_idle:
             self.plane = _control_plane_model().step(self.plane, action).state
             return
-        for small in self._small_steps(action.process):
-            if isinstance(small, Send) and not self._passes(small):
-                refusal = RefuseWrite(small.process, small.key)
-                self._go(refusal, _control_plane_model().step(self.plane, refusal))
+        for small_step in self._small_steps(action.process):
+            if isinstance(small_step, Send) and not self._request_passes(small_step):
+                refusal = RefuseWrite(small_step.process, small_step.key)
+                self._apply_step(refusal, _control_plane_model().step(self.plane, refusal))
             else:
-                self._go(small, _control_plane_model().step(self.plane, small))
+                self._apply_step(small_step, _control_plane_model().step(self.plane, small_step))
 
     def _small_steps(self, name: ProcessName) -> Iterator[Action]:
         """Yield the small steps by which a process catches up, except for held events."""
@@ -200,11 +205,11 @@ class _ModelCluster:
             while _control_plane_model().why_not(self.plane, action) is None:
                 yield action
 
-        following = etcd_catch_up_actions(self.plane, self.plane.connections[name])
+        etcd_actions = etcd_catch_up_actions(self.plane, self.plane.connections[name])
         with suppress(StopIteration):
-            yield next(following)
+            yield next(etcd_actions)
             while True:
-                yield following.send(self.plane)
+                yield etcd_actions.send(self.plane)
         for informer in self.plane.streams:
             process, _, stream = informer.rpartition("/")
             while process == name and (change := self.plane.next_change(name, stream)):
@@ -216,19 +221,19 @@ class _ModelCluster:
             yield from islice(while_enabled(Reconcile(name)), 1)
             yield from while_enabled(Send(name))
 
-    def _passes(self, send: Send) -> bool:
+    def _request_passes(self, send: Send) -> bool:
         number = PROGRAMS_WITH_REQUEST.number(self.plane, send)
         assert number is not None
-        if self._random.random() < self._refused:
+        if self._random.random() < self._failure_rate:
             return False
         if (send.process, number) in self.plane.server_of(send.process).handling:
             return True
         request = self.plane.processes[send.process].running[number].request
-        words = _REQUEST_LABEL_FORMATS.get(stored_name(type(request)), "get {}")
-        return self._gate.lets_pass(words.format(request_target(request)[0]))
+        label_format = _REQUEST_LABEL_FORMATS.get(stored_name(type(request)), "get {}")
+        return self._gate.lets_pass(label_format.format(request_target(request)[0]))
 
-    def _go(self, action: Action, step: Transition[ControlPlane]) -> None:
-        if self._refused:
+    def _apply_step(self, action: Action, step: Transition[ControlPlane]) -> None:
+        if self._failure_rate:
             self._readings, found = _failure_invariant_checker().read(
                 self._readings, self.plane, action, step
             )
@@ -266,9 +271,9 @@ def run_on_model(plot: ScenarioSpec) -> Iterator[tuple[list[str], list[Any]]]:
         cluster.wait(1)
 
 
-def _replay_scenario(story: Any, cluster: _ModelCluster) -> dict[str, Any]:
+def _replay_scenario(scenario: Any, cluster: _ModelCluster) -> dict[str, Any]:
     recorded: list[Any] = []
-    for number, each in enumerate(story["rounds"]):
+    for number, each in enumerate(scenario["rounds"]):
         for move in each["moves"]:
             cluster.move(move)
         cluster.wait(ROUND_SECONDS - 1)
@@ -285,8 +290,8 @@ def _replay_scenario(story: Any, cluster: _ModelCluster) -> dict[str, Any]:
 
 
 def _multiset_difference(objects: list[Any], others: list[Any]) -> list[Any]:
-    left = list(objects)
+    remaining = list(objects)
     for each in others:
-        if each in left:
-            left.remove(each)
-    return left
+        if each in remaining:
+            remaining.remove(each)
+    return remaining

@@ -37,26 +37,28 @@ class ScenarioClient:
     def __init__(self, send: RequestSender, story: Any) -> None:
         self.send, self.gate = send, FaultGate(story.get("counts", ()))
         self.name, self.kinds, self.begins = story["name"], story["kinds"], story["begins"]
-        self._also = tuple(story.get("also", ()))
+        self._extra_fields = tuple(story.get("also", ()))
         self.objects: list[Any] = []
-        self._waits = False
+        self._skips_snapshot = False
         self._uids: dict[tuple[str, str], str] = {}
         self._hashes: dict[str, str] = {}
 
     def look(self) -> list[Any]:
         """Take a snapshot. It is empty in a round in which the scenario waits."""
-        if self._waits:
-            self._waits, self.objects = False, []
+        if self._skips_snapshot:
+            self._skips_snapshot, self.objects = False, []
             return []
         found = []
         for kind in self.kinds:
-            own = "" if KINDS[kind].namespaced else f"?labelSelector={SCENARIO_LABEL}%3D{self.name}"
-            _, listed = self.send("GET", self._path(kind) + own, None, JSON_CONTENT_TYPE)
+            label_selector = (
+                "" if KINDS[kind].namespaced else f"?labelSelector={SCENARIO_LABEL}%3D{self.name}"
+            )
+            _, listed = self.send("GET", self._path(kind) + label_selector, None, JSON_CONTENT_TYPE)
             found += [each | {"kind": kind} for each in listed["items"]]
         self._uids |= {(o["kind"], o["metadata"]["name"]): o["metadata"]["uid"] for o in found}
-        seen = take_snapshot(found, self.begins, self._hashes, self._also)
-        self.objects = [obj for _, obj in seen]
-        return [shown for shown, _ in seen] + self.gate.look()
+        snapshot = take_snapshot(found, self.begins, self._hashes, self._extra_fields)
+        self.objects = [obj for _, obj in snapshot]
+        return [normalised for normalised, _ in snapshot] + self.gate.look()
 
     def move(self, method: str, what: str, which: int | str, body: Any) -> str:
         """Make one move. Return the reason if the request was rejected, otherwise "".
@@ -66,7 +68,7 @@ class ScenarioClient:
         scenario has created or seen.
         """
         if method == "WAIT":
-            self._waits = True
+            self._skips_snapshot = True
             return ""
         if method in GATE_COMMANDS:
             self.gate.obey(method, what, str(which), body)
@@ -74,8 +76,9 @@ class ScenarioClient:
         kind, _, subresource = what.partition("/")
         name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
         text = _UID_PLACEHOLDER_PATTERN.sub(
-            lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body)
+            lambda match: self._uids.get((match[1], match[2]), "nobody"), json.dumps(body)
         )
+        # The times in a Lease are MicroTime values, which require microseconds.
         body = json.loads(text.replace('Z"', '.000000Z"') if kind == "Lease" else text)
         if method == "POST":
             metadata = body.setdefault("metadata", {})
@@ -94,5 +97,5 @@ class ScenarioClient:
         return f"{method} {what} {name}: {(response or {}).get('message')}" if code >= 400 else ""
 
     def _path(self, kind: str) -> str:
-        space = NODE_LEASE_NAMESPACE if kind == "Lease" else self.name
-        return collection_path_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, space)
+        namespace = NODE_LEASE_NAMESPACE if kind == "Lease" else self.name
+        return collection_path_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, namespace)

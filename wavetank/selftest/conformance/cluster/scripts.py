@@ -75,8 +75,8 @@ def read_script(path: Path) -> list[ScenarioSpec]:
     """Return the scenarios of a file. Raises :class:`BadInput` with the scenario and the move."""
     script = _load_yaml(path)
     match script:
-        case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
-            plots = []
+        case {"kinds": [*_], "words": dict(macros), "stories": {**stories}}:
+            specs = []
         case _:
             raise BadInput(
                 f"{path}: expected the fields kinds (a list), words and stories (mappings)"
@@ -84,16 +84,16 @@ def read_script(path: Path) -> list[ScenarioSpec]:
     if "uses" in script:
         match _load_yaml(path.parent / str(script["uses"])):
             case {**common}:
-                words = common | words
+                macros = common | macros
             case _:
                 raise BadInput(f"{path}: uses: expected a file with a mapping of macros")
-    for name, story in stories.items():
-        settings = script | (story if isinstance(story, dict) else {"rounds": story})
+    for name, scenario in stories.items():
+        settings = script | (scenario if isinstance(scenario, dict) else {"rounds": scenario})
         try:
-            plots.append(_parse_scenario(f"{path.stem}-{name}", settings, words))
+            specs.append(_parse_scenario(f"{path.stem}-{name}", settings, macros))
         except (ValueError, TypeError, yaml.YAMLError) as error:
             raise BadInput(f"{path}: scenario {name}: {error}") from error
-    return plots
+    return specs
 
 
 def _load_yaml(path: Path) -> Any:
@@ -103,14 +103,14 @@ def _load_yaml(path: Path) -> Any:
         raise BadInput(f"{path}: {error}") from error
 
 
-def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
+def _parse_scenario(name: str, settings: Any, macros: Any) -> ScenarioSpec:
     if not re.fullmatch(r"[a-z0-9-]{,54}", name):
         raise ValueError(f"invalid name {name}: expected at most 54 characters from a-z, 0-9 and -")
     if not isinstance(settings.get("rounds"), str) or not set(settings["kinds"]) <= set(KINDS):
         raise ValueError("expected a string in rounds and only built-in kinds in kinds")
-    text = " ".join(_expand_macros(settings["rounds"], words, MAX_MACRO_DEPTH))
+    text = " ".join(_expand_macros(settings["rounds"], macros, MAX_MACRO_DEPTH))
     rounds = [
-        [_parse_step(move) for move in _split_outside_brackets(each, ";") if move.strip()]
+        [_parse_move(move) for move in _split_outside_brackets(each, ";") if move.strip()]
         for each in _split_outside_brackets(text, "|")
     ]
     rounds[0].insert(0, CREATE_NAMESPACE_STEP)
@@ -126,7 +126,7 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
         name,
         settings["kinds"],
         len(rounds),
-        partial(_steps_of_round, rounds),
+        partial(_moves_of_round, rounds),
         [_count_in_stored_words(each) for each in counts],
         also,
         besides,
@@ -139,41 +139,41 @@ def _count_in_stored_words(request: str) -> str:
     return stored_word(Notation.CLUSTER, verb, is_command=False) + space + kind
 
 
-def _steps_of_round(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
-    return [move for line in rounds[number] for move in expand_steps(line, stage, number)]
+def _moves_of_round(rounds: list[Any], client: ScenarioClient, number: int) -> list[Any]:
+    return [move for line in rounds[number] for move in expand_steps(line, client, number)]
 
 
-def _split_outside_brackets(text: str, at: str) -> list[str]:
-    """Split at any of the characters ``at``, except inside brackets or double quotes."""
+def _split_outside_brackets(text: str, separators: str) -> list[str]:
+    """Split at any of the characters ``separators``, except inside brackets or double quotes."""
     parts, depth, is_quoted = [""], 0, False
-    for each in text:
-        is_quoted ^= each == '"'
-        depth += 0 if is_quoted else (each in "([{") - (each in ")]}")
-        if each in at and not depth and not is_quoted:
+    for char in text:
+        is_quoted ^= char == '"'
+        depth += 0 if is_quoted else (char in "([{") - (char in ")]}")
+        if char in separators and not depth and not is_quoted:
             parts.append("")
         else:
-            parts[-1] += each
+            parts[-1] += char
     return parts
 
 
-def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
+def _expand_macros(text: str, macros: Any, depth: int) -> Iterator[str]:
     """Yield the tokens of the text with all macros expanded."""
     if not depth:
         raise ValueError(f"recursive macro in {truncate_name(text)}")
-    for mark in ";|":
-        text = f" {mark} ".join(_split_outside_brackets(text, mark))
+    for separator in ";|":
+        text = f" {separator} ".join(_split_outside_brackets(text, separator))
     for piece in filter(None, _split_outside_brackets(text, " \n")):
-        word = _MACRO_CALL_PATTERN.fullmatch(piece)
-        if word is None or word[1] not in words:
+        call = _MACRO_CALL_PATTERN.fullmatch(piece)
+        if call is None or call[1] not in macros:
             yield piece
             continue
-        expansion = str(words[word[1]])
-        for number, argument in enumerate(_split_outside_brackets(word[2] or "", ","), 1):
+        expansion = str(macros[call[1]])
+        for number, argument in enumerate(_split_outside_brackets(call[2] or "", ","), 1):
             expansion = expansion.replace(f"${number}", argument.strip())
-        yield from _expand_macros(re.sub(r"\$\d", "", expansion), words, depth - 1)
+        yield from _expand_macros(re.sub(r"\$\d", "", expansion), macros, depth - 1)
 
 
-def _parse_step(move: str) -> list[Any]:
+def _parse_move(move: str) -> list[Any]:
     written, body = [], dict[str, Any]()
     for piece in filter(None, _split_outside_brackets(move, " ")):
         if field := _FIELD_ASSIGNMENT_PATTERN.fullmatch(piece):
@@ -188,9 +188,9 @@ def _parse_step(move: str) -> list[Any]:
             head += ["Namespace", "STORY"]
         case ["HOLD" | "FREE", kind] if kind in KINDS:
             head.append("events")
-        case [method, what, which, *states] if (
+        case [method, resource, which, *states] if (
             method in (*VERB_BY_HTTP_METHOD, *GATE_COMMANDS)
-            and what.partition("/")[0] in KINDS
+            and resource.partition("/")[0] in KINDS
             and (method not in GATE_COMMANDS or which in VERB_BY_HTTP_METHOD.values())
             and all(
                 each in OBJECT_STATE_SELECTORS or each[0].isupper() or "~" in each

@@ -88,7 +88,7 @@ def take_snapshot(
             image = template["spec"]["containers"][0]["image"]
             hashes[metadata["name"]] = f"<{image}>"
 
-    def said(value: Any, key: str) -> Any:
+    def normalise_value(value: Any, key: str) -> Any:
         if not isinstance(value, str):
             return value
         if key.endswith("uid"):
@@ -125,26 +125,28 @@ def take_snapshot(
             for name, item in value.items():
                 yield from fields(item, f"{path}.{replacements.get(name, name)}", name)
         else:
-            yield path.partition(".")[2], said(value, key)
+            yield path.partition(".")[2], normalise_value(value, key)
 
-    def shown(obj: Any) -> dict[str, Any]:
-        now = obj["metadata"].get("generation")
+    def normalise_object(obj: Any) -> dict[str, Any]:
+        generation = obj["metadata"].get("generation")
         if obj.get("spec", {}).get("nodeName"):  # kept until 1.34, but meaningless once bound
             obj = obj | {"status": obj["status"] | {"nominatedNodeName": None}}
         return {
-            path: value == now if path.endswith(".observedGeneration") else value
+            path: value == generation if path.endswith(".observedGeneration") else value
             for path, value in sorted(fields(obj, obj["kind"], ""), key=lambda each: each[0])
         }
 
-    return sorted(((shown(obj), obj) for obj in objects), key=lambda each: _sort_key(each[0]))
-
-
-@lru_cache(maxsize=4096)
-def _is_ignored_field(path: str, also: tuple[str, ...]) -> bool:
-    return _IGNORED_FIELD_PATTERN.match(path) is not None and not any(
-        re.match(each, path) for each in also
+    return sorted(
+        ((normalise_object(obj), obj) for obj in objects), key=lambda each: _sort_key(each[0])
     )
 
 
-def _sort_key(shown: Any) -> tuple[str, str, str]:
-    return shown["kind"], shown["metadata.name"], json.dumps(shown)
+@lru_cache(maxsize=4096)
+def _is_ignored_field(path: str, extra_fields: tuple[str, ...]) -> bool:
+    return _IGNORED_FIELD_PATTERN.match(path) is not None and not any(
+        re.match(each, path) for each in extra_fields
+    )
+
+
+def _sort_key(normalised: Any) -> tuple[str, str, str]:
+    return normalised["kind"], normalised["metadata.name"], json.dumps(normalised)

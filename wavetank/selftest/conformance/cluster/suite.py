@@ -36,9 +36,9 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
 
     def trials(self, path: Path) -> list[Callable[[], str]]:
         """Every third scenario also runs with failing requests, checked by invariants only."""
-        stories = list(self.read(path))
-        replays = [partial(self.locate_difference, each) for each in stories]
-        return [*replays, *(partial(_first_violation, each) for each in stories[::3])]
+        scenarios = list(self.read(path))
+        replays = [partial(self.locate_difference, each) for each in scenarios]
+        return [*replays, *(partial(_first_violation, each) for each in scenarios[::3])]
 
     def table(self, report: SuiteReport[Any, ScenarioResult]) -> list[dict[str, Any]]:
         return [
@@ -53,13 +53,13 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
 
     def summary(self, report: SuiteReport[Any, ScenarioResult]) -> str:
         agree, total = self.agreement(report)
-        some = f"{agree:,} of " if agree < total else ""
-        return f"{some}{format_count(total, 'round')} agree; {super().summary(report)}"
+        prefix = f"{agree:,} of " if agree < total else ""
+        return f"{prefix}{format_count(total, 'round')} agree; {super().summary(report)}"
 
     def agreement(self, report: SuiteReport[Any, ScenarioResult]) -> tuple[int, int]:
         """Count rounds. Those from a scenario's first difference on do not agree."""
         agree = sum(counts["agree"] for counts in _count_by_theme(report).values())
-        return agree, sum(len(story["rounds"]) for story, _ in report.runs)
+        return agree, sum(len(scenario["rounds"]) for scenario, _ in report.runs)
 
     def as_json(self, report: SuiteReport[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)
@@ -67,12 +67,12 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
 
 def _count_by_theme(report: SuiteReport[Any, ScenarioResult]) -> dict[str, Counter[str]]:
     counts: dict[str, Counter[str]] = defaultdict(Counter)
-    for story, (result,) in report.runs:
-        rounds = len(story["rounds"]) if result.agrees else result.data["round"]
-        theme = story["name"].partition("-")[0]
+    for scenario, (result,) in report.runs:
+        rounds = len(scenario["rounds"]) if result.agrees else result.data["round"]
+        theme = scenario["name"].partition("-")[0]
         counts[theme].update(stories=1, agree=rounds, differ=int(not result.agrees))
     return counts
 
 
-def _first_violation(story: Any) -> str:
-    return "".join(find_violations_under_failures(story)[:1])
+def _first_violation(scenario: Any) -> str:
+    return "".join(find_violations_under_failures(scenario)[:1])

@@ -59,9 +59,9 @@ class ScenarioSpec:
 
     def story(self, name: str, release: str, begins: int) -> dict[str, Any]:
         """Return the scenario's recording, with no rounds yet."""
-        looks = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
-        looks |= {"besides": self.besides} if self.besides else {}
-        return {"name": name, "release": release, "begins": begins, **looks, "rounds": []}
+        settings = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
+        settings |= {"besides": self.besides} if self.besides else {}
+        return {"name": name, "release": release, "begins": begins, **settings, "rounds": []}
 
 
 @cache
@@ -79,21 +79,24 @@ def generate_scenario(theme: str, seed: int, place: int, rounds: int) -> Scenari
     )
 
 
-def _generate_steps(theme: Any, random: Random, stage: ScenarioClient, number: int) -> list[Any]:
-    def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
+def _generate_steps(theme: Any, random: Random, client: ScenarioClient, number: int) -> list[Any]:
+    def applicable_moves(line: Any, is_sure: bool = False) -> Iterator[Any]:
         line = resolve_choices(line, random)
         if isinstance(line[0], list):
-            yield from (move for each in line for move in made(each, is_sure=True))
+            yield from (move for each in line for move in applicable_moves(each, is_sure=True))
             return
-        there = [(obj["kind"], obj["metadata"]["name"]) for obj in stage.objects]
-        for method, what, which, body in expand_steps(line, stage, number, random):
-            is_there = (what.partition("/")[0], which) in there
-            if is_sure or isinstance(which, int) or (method == "POST") != is_there:
+        existing = [(obj["kind"], obj["metadata"]["name"]) for obj in client.objects]
+        for method, what, which, body in expand_steps(line, client, number, random):
+            exists = (what.partition("/")[0], which) in existing
+            # A POST needs a name that is free; any other move needs an existing object.
+            if is_sure or isinstance(which, int) or (method == "POST") != exists:
                 yield [method, what, which, body]
 
     if not number:
-        return list(made([CREATE_NAMESPACE_STEP, *theme["first"]]))
-    draws = (list(made(random.choice(theme["moves"]))) for _ in range(MAX_DRAW_ATTEMPTS))
+        return list(applicable_moves([CREATE_NAMESPACE_STEP, *theme["first"]]))
+    draws = (
+        list(applicable_moves(random.choice(theme["moves"]))) for _ in range(MAX_DRAW_ATTEMPTS)
+    )
     return next(filter(None, draws), [])
 
 
@@ -108,29 +111,36 @@ def move_in_stored_words(head: list[str]) -> list[str]:
 def expand_steps(
     line: Any, stage: ScenarioClient, number: int, random: Random | None = None
 ) -> list[Any]:
-    """Expand ``[head, body]`` into arguments for ``ScenarioClient.move`` in this round.
+    """Expand ``[head, body]`` into arguments for ``ScenarioClient.move`` in round ``number``.
 
     Without ``random``, ``one`` selects the first matching object.
     """
     now, text = stage.begins + ROUND_SECONDS * number, json.dumps(line)
-    for word, meant in {"STORY": stage.name, "SOON": "NOW+3", "ROUND": str(number)}.items():
-        text = text.replace(word, meant)
-    text = re.sub(r"NOW([+-]\d+)?", lambda by: format_time(now + int(by[1] or 0)), text)
+    for placeholder, replacement in {
+        "STORY": stage.name,
+        "SOON": "NOW+3",
+        "ROUND": str(number),
+    }.items():
+        text = text.replace(placeholder, replacement)
+    text = re.sub(r"NOW([+-]\d+)?", lambda match: format_time(now + int(match[1] or 0)), text)
     head, body = json.loads(text)
     method, what, which, *states = move_in_stored_words(head.split())
     if which not in ("one", "all") and not which.isdecimal():
         return [[method, what, which, body]]
-    places = [
-        at
-        for at, obj in enumerate(stage.objects)
+    indexes = [
+        index
+        for index, obj in enumerate(stage.objects)
         if obj["kind"] == what.partition("/")[0]
         and all(_matches_state(obj, each) for each in states)
     ]
-    if places and which != "all":
+    if indexes and which != "all":
         nth = 0 if which == "one" else int(which)
-        places = random.sample(places, 1) if random else places[nth : nth + 1]
+        indexes = random.sample(indexes, 1) if random else indexes[nth : nth + 1]
     text = json.dumps(body)
-    return [[method, what, at, json.loads(text.replace("PLACE", str(at + 1)))] for at in places]
+    return [
+        [method, what, index, json.loads(text.replace("PLACE", str(index + 1)))]
+        for index in indexes
+    ]
 
 
 def _matches_state(obj: Any, state: str) -> bool:
@@ -142,12 +152,14 @@ def _matches_state(obj: Any, state: str) -> bool:
 def _state_selectors_of(obj: Any) -> set[str]:
     """Return the words by which a move can select the object."""
     status, metadata = obj.get("status", {}), obj["metadata"]
-    true = {each["type"] for each in status.get("conditions") or () if each["status"] == "True"}
+    true_conditions = {
+        each["type"] for each in status.get("conditions") or () if each["status"] == "True"
+    }
     return {
         metadata["name"],
         "deleting" if "deletionTimestamp" in metadata else "staying",
         "ended" if status.get("phase") in ("Succeeded", "Failed") else "live",
-        "ready" if "Ready" in true else "unready",
+        "ready" if "Ready" in true_conditions else "unready",
         "bound" if obj.get("spec", {}).get("nodeName") else "unbound",
-        *true,
+        *true_conditions,
     }

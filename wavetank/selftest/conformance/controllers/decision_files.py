@@ -90,5 +90,5 @@ def run_decision(case: DecisionCase) -> DecisionResult:
     except BadInput as error:
         raise BadInput(f"{case.at}: {error}") from None
     except (LookupError, TypeError, ValueError, AttributeError) as error:
-        what = f"{type(error).__name__}: {error}"
-        raise BadInput(f"{case.at}: not a valid {case.recording.name} case ({what})") from error
+        cause = f"{type(error).__name__}: {error}"
+        raise BadInput(f"{case.at}: not a valid {case.recording.name} case ({cause})") from error

@@ -81,28 +81,28 @@ def _build_deployment(given: Any, *, paused: bool) -> Deployment:
     return Deployment(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
 
 
-def _build_replica_set(each: Any, deployment: Deployment, *, annotated: bool) -> ReplicaSet:
-    name, replicas = each["name"], each["replicas"]
-    template = deployment.spec.template if each["new"] else _build_pod_template(name)
+def _build_replica_set(recorded: Any, deployment: Deployment, *, annotated: bool) -> ReplicaSet:
+    name, replicas = recorded["name"], recorded["replicas"]
+    template = deployment.spec.template if recorded["new"] else _build_pod_template(name)
     labels = _LABELS.set(versions.POD_TEMPLATE_HASH_LABEL, name)
-    notes = {
-        key: str(each[said])
-        for said, key in _ANNOTATION_BY_RECORDED_FIELD.items()
-        if annotated and said in each
+    annotations = {
+        key: str(recorded[recorded_field])
+        for recorded_field, key in _ANNOTATION_BY_RECORDED_FIELD.items()
+        if annotated and recorded_field in recorded
     }
     metadata = ObjectMeta(
         name=name,
         uid=Uid(name),
         labels=labels,
-        annotations=FrozenMap(notes),
+        annotations=FrozenMap(annotations),
         owner_references=(owner_of(deployment),),
-        creation_timestamp=1 + each["created"],
+        creation_timestamp=1 + recorded["created"],
     )
     labelled = evolve(template, metadata=evolve(template.metadata, labels=labels))
     return ReplicaSet(
         metadata,
         ReplicaSetSpec(replicas, LabelSelector(labels), labelled),
-        ReplicaSetStatus(replicas, each["availableReplicas"], each["availableReplicas"]),
+        ReplicaSetStatus(replicas, recorded["availableReplicas"], recorded["availableReplicas"]),
     )
 
 

@@ -32,13 +32,15 @@ def sync_disruption_budget(given: Any) -> dict[str, Any]:
     written.
     """
     template = pod_template(_LABELS, Pod(ObjectMeta()).spec)
-    sets = {
+    replica_sets = {
         name: ReplicaSet(
             ObjectMeta(name, uid=Uid(name)), ReplicaSetSpec(count, LabelSelector(_LABELS), template)
         )
         for name, count in given["replicaSets"].items()
     }
-    pods = [_build_pod(f"pod-{n}", each, sets) for n, each in enumerate(given["pods"] or ())]
+    pods = [
+        _build_pod(f"pod-{n}", each, replica_sets) for n, each in enumerate(given["pods"] or ())
+    ]
     evicted = {
         f"pod-{n}": DEFAULT_RECONCILE_TIME - int(each["disruptedSecondsAgo"])
         for n, each in enumerate(given["pods"] or ())
@@ -50,7 +52,7 @@ def sync_disruption_budget(given: Any) -> dict[str, Any]:
     status = PodDisruptionBudgetStatus(disrupted_pods=FrozenMap(evicted))
     budget = PodDisruptionBudget(ObjectMeta("web", uid=Uid("budget")), spec, status)
     requests = reconcile_requests(
-        DISRUPTION_CONTROLLER_1_20, (budget, *sets.values(), *pods), key_of(budget)
+        DISRUPTION_CONTROLLER_1_20, (budget, *replica_sets.values(), *pods), key_of(budget)
     )
     statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
     if not statuses:
@@ -64,19 +66,19 @@ def sync_disruption_budget(given: Any) -> dict[str, Any]:
     }
 
 
-def _build_pod(name: str, each: Any, sets: dict[str, ReplicaSet]) -> Pod:
-    owner = sets.get(each.get("replicaSet", ""))
+def _build_pod(name: str, recorded: Any, replica_sets: dict[str, ReplicaSet]) -> Pod:
+    owner = replica_sets.get(recorded.get("replicaSet", ""))
     metadata = ObjectMeta(
         name,
         uid=Uid(name),
         labels=_LABELS,
         owner_references=() if owner is None else (owner_of(owner),),
-        deletion_timestamp=DEFAULT_RECONCILE_TIME if each["terminating"] else None,
+        deletion_timestamp=DEFAULT_RECONCILE_TIME if recorded["terminating"] else None,
     )
     return Pod(
         metadata,
         status=with_ready_condition(
-            PodStatus("Running"), each["ready"], DEFAULT_RECONCILE_TIME - 1000
+            PodStatus("Running"), recorded["ready"], DEFAULT_RECONCILE_TIME - 1000
         ),
     )
 

@@ -55,12 +55,12 @@ def scale_by_metric(given: Any) -> dict[str, Any]:
     """Return the desired replicas and the measured value, or the error."""
     if given["function"] == "pods":
         name, kind, unit = "some", "pods", "m"
-        goal = {"averageValue": f"{given['targetAverageValue']}m"}
-        source: dict[str, Any] = {"metric": {"name": name}, "target": goal}
+        target = {"averageValue": f"{given['targetAverageValue']}m"}
+        source: dict[str, Any] = {"metric": {"name": name}, "target": target}
     else:
         name, kind, unit = "memory", "resource", ""
-        goal = {"averageUtilization": given["targetUtilizationPercent"]}
-        source = {"name": name, "target": goal}
+        target = {"averageUtilization": given["targetUtilizationPercent"]}
+        source = {"name": name, "target": target}
     metric = {"type": kind.capitalize(), kind: source}
     pods = [_build_pod(each, f"{USAGE_ANNOTATION_PREFIX}{name}", unit) for each in given["pods"]]
     replicas, status = _run_autoscaler(
@@ -69,26 +69,26 @@ def scale_by_metric(given: Any) -> dict[str, Any]:
     active = condition(status.conditions, "ScalingActive")
     if active is not None and active.status == "False":
         return {"error": active.message.rpartition(": ")[2]}
-    read = status.current_metrics[0][kind]["current"]
-    percent = read.get("averageUtilization")
-    used = parse_quantity(read["averageValue"], 1000) if percent is None else percent
+    measured = status.current_metrics[0][kind]["current"]
+    percent = measured.get("averageUtilization")
+    used = parse_quantity(measured["averageValue"], 1000) if percent is None else percent
     return {"replicas": replicas, "utilization": used}
 
 
-def _build_pod(each: Any, usage: str, unit: str) -> Pod:
-    value = each["value"]
-    notes = {} if value is None else {usage: f"{value}{unit}"}
+def _build_pod(recorded: Any, usage_annotation: str, unit: str) -> Pod:
+    value = recorded["value"]
+    annotations = {} if value is None else {usage_annotation: f"{value}{unit}"}
     container = Container(
-        resources=ResourceRequirements(FrozenMap({"memory": each["requestMilli"]}))
+        resources=ResourceRequirements(FrozenMap({"memory": recorded["requestMilli"]}))
     )
     metadata = ObjectMeta(
-        each["name"],
-        uid=Uid(each["name"]),
+        recorded["name"],
+        uid=Uid(recorded["name"]),
         labels=_LABELS,
-        annotations=FrozenMap(notes),
-        deletion_timestamp=DEFAULT_RECONCILE_TIME if each["terminating"] else None,
+        annotations=FrozenMap(annotations),
+        deletion_timestamp=DEFAULT_RECONCILE_TIME if recorded["terminating"] else None,
     )
-    status = with_ready_condition(PodStatus(each["phase"], start_time=1), each["ready"], 1)
+    status = with_ready_condition(PodStatus(recorded["phase"], start_time=1), recorded["ready"], 1)
     return Pod(metadata, PodSpec((container,)), status)
 
 

@@ -28,12 +28,13 @@ def compute_phase(given: Any) -> dict[str, Any]:
     """
     spec = decode_recorded_object(PodSpec, given["spec"] | {"nodeName": "n1"})
     pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
-    stages = {c.name: container_type_of(c, is_init=True) for c in spec.init_containers}
+    container_types = {c.name: container_type_of(c, is_init=True) for c in spec.init_containers}
     statuses = [
         decode_recorded_object(ContainerStatus, each) for each in given["containerStatuses"] or ()
     ]
     containers = tuple(
-        _runtime_state_from_status(each, stages.get(each.name, "main")) for each in statuses
+        _runtime_state_from_status(each, container_types.get(each.name, "main"))
+        for each in statuses
     )
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
     phase = compute_pod_phase(spec, {run.name: run for run in containers})
@@ -48,14 +49,14 @@ def compute_phase(given: Any) -> dict[str, Any]:
     return {"phase": phases[0]}
 
 
-def _runtime_state_from_status(status: ContainerStatus, stage: str) -> ContainerRun:
+def _runtime_state_from_status(status: ContainerStatus, container_type: str) -> ContainerRun:
     """Return the container's runtime state that corresponds to its status."""
-    now, last = status.state, status.last_state.terminated
-    ended = last if now.terminated is None else now.terminated
-    state = "running" if now.running else "ended" if now.terminated else "waiting"
+    current, last = status.state, status.last_state.terminated
+    ended = last if current.terminated is None else current.terminated
+    state = "running" if current.running else "ended" if current.terminated else "waiting"
     code = None if ended is None else ended.exit_code
-    began = 0 if now.running else None
-    return ContainerRun(status.name, stage, state, started_at=began, exit_code=code)
+    began = 0 if current.running else None
+    return ContainerRun(status.name, container_type, state, started_at=began, exit_code=code)
 
 
 POD_PHASE_DECISION = DecisionKind(

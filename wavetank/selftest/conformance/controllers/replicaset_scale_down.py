@@ -29,9 +29,9 @@ from wavetank.selftest.conformance.controllers.single_reconcile import reconcile
 def rank_deletions(given: Any) -> dict[str, Any]:
     """Return, for each pod, the names of the pods that are deleted after it, if there are any."""
     names = [pod["metadata"]["name"] for pod in given["pods"] or ()]
-    before = [set(_deletion_pairs(given, order)) for order in (names, names[::-1])]
-    always = before[0] & before[1]
-    later = {name: sorted(each for each in names if (name, each) in always) for name in names}
+    pairs_by_order = [set(_deletion_pairs(given, order)) for order in (names, names[::-1])]
+    common_pairs = pairs_by_order[0] & pairs_by_order[1]
+    later = {name: sorted(each for each in names if (name, each) in common_pairs) for name in names}
     return {"deletedBefore": {name: others for name, others in later.items() if others}}
 
 
@@ -40,15 +40,15 @@ def _deletion_pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
     cache.
     """
     deployment = Deployment(ObjectMeta(name="web", uid=Uid("web")))
-    original_names = {f"pod-{place}": name for place, name in enumerate(order)}
+    original_names = {f"pod-{index}": name for index, name in enumerate(order)}
     rs, other = (_build_replica_set(name, deployment) for name in ("ours", "other"))
     by_name = {pod["metadata"]["name"]: pod for pod in given["pods"] or ()}
     pods = [
-        _build_pod(by_name[name], called_now, rs) for called_now, name in original_names.items()
+        _build_pod(by_name[name], cache_name, rs) for cache_name, name in original_names.items()
     ]
     related = [
-        _build_pod(pod, f"related-{place}", other)
-        for place, pod in enumerate(given["related"] or ())
+        _build_pod(pod, f"related-{index}", other)
+        for index, pod in enumerate(given["related"] or ())
     ]
     for size in range(1, len(pods)):
         smaller = evolve(rs, spec=evolve(rs.spec, replicas=size))

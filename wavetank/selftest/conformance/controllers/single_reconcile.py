@@ -75,9 +75,9 @@ def run_reconcile(
     machine that it runs on.
     """
     by_key = {(obj.kind, key_of(obj)): obj for obj in objects}
-    around = ProcessEnvironment(build_informer_view(controller, by_key.values(), now), machine)
+    environment = ProcessEnvironment(build_informer_view(controller, by_key.values(), now), machine)
 
-    def granted(request: Request) -> Response:
+    def default_response(request: Request) -> Response:
         if isinstance(request, Get):
             found = by_key.get((request.kind, request.key))
             return Response(404, "NotFound") if found is None else Response(obj=found)
@@ -85,14 +85,14 @@ def run_reconcile(
 
     start = controller.start if memory is None else memory
     process = evolve(Process(controller.name, start), queue=(key,))
-    stepped = reconcile_queued_key(controller, process, around)
+    stepped = reconcile_queued_key(controller, process, environment)
     requests: list[Request] = []
     while stepped.process.running:
         number, running = next(iter(stepped.process.running.items()))
         requests.append(running.request)
-        around = evolve(around, machine=stepped.machine)
+        environment = evolve(environment, machine=stepped.machine)
         stepped = resume_with_response(
-            stepped.process, around, number, (answers or granted)(running.request)
+            stepped.process, environment, number, (answers or default_response)(running.request)
         )
     ran = [each for each in stepped.observed if isinstance(each, ReconcileRan)]
     return ReconcileResult(tuple(requests), ran[-1].note)

@@ -47,7 +47,11 @@ def sync_stateful_set(given: Any) -> dict[str, Any]:
     owner = _build_stateful_set(given)
     pods = [_build_pod(each, owner) for each in given["pods"]]
     requests = reconcile_requests(STATEFUL_SET_CONTROLLER_1_20, (owner, *pods), key_of(owner))
-    return {"operations": [words for request in requests for words in _format_operation(request)]}
+    return {
+        "operations": [
+            operation for request in requests for operation in _format_operation(request)
+        ]
+    }
 
 
 def _format_operation(request: Request) -> Iterator[str]:
@@ -74,12 +78,12 @@ def _build_stateful_set(given: Any) -> StatefulSet:
     return StatefulSet(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
 
 
-def _build_pod(each: Any, owner: StatefulSet) -> Pod:
-    pod = new_pod(owner, owner.spec.template, each["revision"], each["ordinal"])
-    gone = DEFAULT_RECONCILE_TIME if each["terminating"] else None
-    metadata = evolve(pod.metadata, uid=Uid(pod.metadata.name), deletion_timestamp=gone)
+def _build_pod(recorded: Any, owner: StatefulSet) -> Pod:
+    pod = new_pod(owner, owner.spec.template, recorded["revision"], recorded["ordinal"])
+    deleted_at = DEFAULT_RECONCILE_TIME if recorded["terminating"] else None
+    metadata = evolve(pod.metadata, uid=Uid(pod.metadata.name), deletion_timestamp=deleted_at)
     status = with_ready_condition(
-        PodStatus(each["phase"]), each["ready"], DEFAULT_RECONCILE_TIME - 60
+        PodStatus(recorded["phase"]), recorded["ready"], DEFAULT_RECONCILE_TIME - 60
     )
     return evolve(pod, metadata=metadata, status=status)
 

@@ -84,9 +84,9 @@ class SequenceComparison:
 
     def __init__(self, server: RealEtcd, client: EtcdClient, quota: int = 0) -> None:
         self.real = RealCluster(server, client)
-        self._beginning = self.real.emptied(quota)
+        self._initial_state = self.real.emptied(quota)
         self._exchanges: list[Any] = []
-        self.model = ModelCluster(self._beginning)
+        self.model = ModelCluster(self._initial_state)
         self.began = self.model.store.revision
         self.listening = WatchComparison(client)
         self.asked: Step = LeaseLeases()
@@ -104,7 +104,7 @@ class SequenceComparison:
                 difference = self.ask(shift_revisions(step, self.began - 1))
                 if difference is not None:
                     return difference
-            return self._last_words()
+            return self._flush_watches()
         finally:
             self.listening.close()
             self.real.close()
@@ -113,31 +113,29 @@ class SequenceComparison:
         """Return the real server's requests and responses as a line of a recording."""
         return {
             "etcd": self.real.first.version,
-            "beginning": to_json_data(self._beginning),
+            "beginning": to_json_data(self._initial_state),
             "exchanges": [encode_exchange(*each) for each in self._exchanges],
             "watches": encode_watch_output(self.listening.heard),
         }
 
-    def _last_words(self) -> ResponseDifference | None:
+    def _flush_watches(self) -> ResponseDifference | None:
         """Send each watch one more change, after which all its earlier output must have arrived."""
         for key in dict.fromkeys(self.listening.expected.keys):
             for step in (Put(key, "last"), DeleteRange(key)):
                 difference = self.ask(step)
                 if difference is not None:
                     return difference
-        return self._heard(WatchProgress()) if self.listening.expected.keys else None
+        return self._compare_watches(WatchProgress()) if self.listening.expected.keys else None
 
-    def _heard(self, step: Step) -> ResponseDifference | None:
+    def _compare_watches(self, step: Step) -> ResponseDifference | None:
         is_compaction = isinstance(step, Compact)
-        words = self.listening.settled(before_compaction=is_compaction)
-        return ResponseDifference(step, words=words) if words else None
+        description = self.listening.settled(before_compaction=is_compaction)
+        return ResponseDifference(step, words=description) if description else None
 
     def ask(self, step: Step) -> ResponseDifference | None:
         """Run one step on both sides. Return the difference, or None if they agree."""
-        self.asked, words = step, ""
-        if isinstance(step, SwitchToMember | Wait | WatchRequest) and not self._is_passed_over(
-            step
-        ):
+        self.asked, description = step, ""
+        if isinstance(step, SwitchToMember | Wait | WatchRequest) and not self._is_skipped(step):
             self._exchanges.append((step, self.user))
         if isinstance(step, SwitchToMember):
             self.real.turn_to(step.member, self.model.store.membership)
@@ -146,16 +144,18 @@ class SequenceComparison:
             time.sleep(step.seconds)
             self._started += step.seconds
             self.model.wait(step.seconds)
-            words = self.listening.waited(self.model.store)
-        elif not self._is_passed_over(step):
+            description = self.listening.waited(self.model.store)
+        elif not self._is_skipped(step):
             self.compared[stored_name(type(step))] += 1
             if not isinstance(step, WatchRequest):
-                late = self._heard(step) if isinstance(step, Compact) else None
-                return late or self._answers(self._addressed(step))
-            words = self.listening.say(step, self.model.store, self.user)
-        return ResponseDifference(step, words=words) if words else None
+                watch_difference = (
+                    self._compare_watches(step) if isinstance(step, Compact) else None
+                )
+                return watch_difference or self._compare_responses(self._with_real_addresses(step))
+            description = self.listening.say(step, self.model.store, self.user)
+        return ResponseDifference(step, words=description) if description else None
 
-    def _is_passed_over(self, step: Step) -> bool:
+    def _is_skipped(self, step: Step) -> bool:
         store = self.model.store
         if isinstance(step, MemberAdd) and len(self.real.ids) > SPARE_MEMBER_COUNT:
             return True
@@ -165,20 +165,20 @@ class SequenceComparison:
             return True
         return is_skipped_for_release(self._version, step, store, self.user)
 
-    def _addressed(self, request: Request) -> Request:
+    def _with_real_addresses(self, request: Request) -> Request:
         """Return the request with real peer URLs. A new member gets the ID of the next spare."""
         if isinstance(request, MemberUpdate):
-            return evolve(request, peer_urls=self._urls(request.peer_urls))
+            return evolve(request, peer_urls=self._real_urls(request.peer_urls))
         if isinstance(request, MemberAdd):
-            spare, urls = MemberId(len(self.real.ids) + 1), self._urls(request.peer.peer_urls)
+            spare, urls = MemberId(len(self.real.ids) + 1), self._real_urls(request.peer.peer_urls)
             return MemberAdd(Peer(spare, urls, request.peer.is_learner))
         return request
 
-    def _urls(self, urls: tuple[str, ...]) -> tuple[str, ...]:
+    def _real_urls(self, urls: tuple[str, ...]) -> tuple[str, ...]:
         real = {OWN_URL: self.real.first.peer_url, FREE_URL: f"http://127.0.0.1:{free_ports(1)[0]}"}
         return tuple(sorted(real.get(url, url) for url in urls))
 
-    def _answers(self, request: Request) -> ResponseDifference | None:
+    def _compare_responses(self, request: Request) -> ResponseDifference | None:
         real = EtcdResponse(*self.real.ask(request))
         if isinstance(request, LeaseGrant) and isinstance(real.reply, LeaseGrantReply):
             request = evolve(request, id=request.id or real.reply.id)
@@ -193,12 +193,12 @@ class SequenceComparison:
             self.refusals[reply.error] += 1
             error, code = error_in_release(self._version, request, reply.error)
             model = EtcdResponse(Refused(0, error), code)
-        self._follow_token(request, reply)
+        self._track_token(request, reply)
         self.listening.expected.moved_on(self.model.store)
-        real = evolve(real, reply=self._as_far_as_known(real.reply, reply))
+        real = evolve(real, reply=self._mask_unpredictable(real.reply, reply))
         return None if real == model else ResponseDifference(request, real, model)
 
-    def _follow_token(self, request: Request, reply: Reply) -> None:
+    def _track_token(self, request: Request, reply: Reply) -> None:
         """Track the current user and token after a request.
 
         If a user has several tokens, etcd invalidates an arbitrary one, so the client then switches
@@ -213,12 +213,13 @@ class SequenceComparison:
         elif self.user and self.user not in auth.sessions and self._logins[self.user] > 1:
             client.token = UNKNOWN_TOKEN
 
-    def _as_far_as_known(self, real: Reply, model: Reply) -> Reply:
+    def _mask_unpredictable(self, real: Reply, model: Reply) -> Reply:
+        """Return the real reply, with the model's values in fields that it cannot predict."""
         if isinstance(real, LeaseTimeToLiveReply) and isinstance(model, LeaseTimeToLiveReply):
-            passed = time.monotonic() - self._started
-            if 0 <= model.ttl - real.ttl <= passed + 1:
+            elapsed = time.monotonic() - self._started
+            if 0 <= model.ttl - real.ttl <= elapsed + 1:
                 return evolve(real, ttl=model.ttl)
         if isinstance(real, StatusReply) and isinstance(model, StatusReply):
-            own = UNPREDICTABLE_FIELDS[stored_name(StatusReply)]
-            return evolve(real, **{name: getattr(model, name) for name in own})
+            unpredictable = UNPREDICTABLE_FIELDS[stored_name(StatusReply)]
+            return evolve(real, **{name: getattr(model, name) for name in unpredictable})
         return real

@@ -74,6 +74,12 @@ class _ResponseMismatch(Exception):
 
 
 class _DifferentialTest:
+    """The state of one differential test, while it compares and shrinks sequences.
+
+    ``asked``, ``refusals``, ``once`` and ``found`` are as in :class:`DifferentialTestResult`.
+    ``keep`` receives each comparison in which both sides agreed.
+    """
+
     def __init__(
         self,
         server: RealEtcd,
@@ -83,36 +89,36 @@ class _DifferentialTest:
     ) -> None:
         self.server, self.client = server, client
         self.refusals: Counter[str] = Counter()
-        self.tell, self.keep = tell, keep
+        self.on_progress, self.keep = tell, keep
         self.asked: Counter[str] = Counter()
         self.once: tuple[DifferingSequence, ...] = ()
-        self.is_gone = False
+        self.is_server_down = False
         self.found: DifferingSequence | None = None
 
     def look(self, steps: Sequence[Step]) -> None:
         """Run the sequence on both sides. Raises :class:`_ResponseMismatch` if they differ."""
-        if self.is_gone:
+        if self.is_server_down:
             return
         difference: ResponseDifference | None = None
-        for tried in range(CONFIRMATION_ATTEMPTS):
-            both, earlier = (
+        for attempt in range(CONFIRMATION_ATTEMPTS):
+            comparison, earlier = (
                 SequenceComparison(self.server, self.client, BACKEND_QUOTA_BYTES),
                 difference,
             )
             try:
-                difference = both.run(steps)
-            except ServerUnavailable as gone:
-                self.is_gone = True
+                difference = comparison.run(steps)
+            except ServerUnavailable as error:
+                self.is_server_down = True
                 difference = ResponseDifference(
-                    both.asked, words=f"the etcd server is unavailable: {gone}"
+                    comparison.asked, words=f"the etcd server is unavailable: {error}"
                 )
                 break
-            if self.found is None and not tried:
-                self.asked += both.compared
-                self.refusals += both.refusals
-                self.tell(self.asked.total())
+            if self.found is None and not attempt:
+                self.asked += comparison.compared
+                self.refusals += comparison.refusals
+                self.on_progress(self.asked.total())
             if difference is None:
-                self.keep(both)
+                self.keep(comparison)
                 if earlier is not None and self.found is None:
                     self.once += (DifferingSequence(tuple(steps), earlier),)
                 return
@@ -122,7 +128,7 @@ class _DifferentialTest:
 
     def shrink(self) -> None:
         """Shrink the differing sequence until nothing more can be removed."""
-        while self.found is not None and not self.is_gone:
+        while self.found is not None and not self.is_server_down:
             with suppress(_ResponseMismatch):
                 for steps in shrink_candidates(self.found.steps):
                     self.look(steps)
@@ -154,23 +160,23 @@ def run_scripted_sequences(
         earlier: tuple[DifferingSequence, ...] = ()
         for _ in range(CONFIRMATION_ATTEMPTS):
             with start_etcd_with_client(binary, *SERVER_FLAGS) as (server, client):
-                both = SequenceComparison(server, client)
+                comparison = SequenceComparison(server, client)
                 try:
-                    difference = both.run(steps)
-                except ServerUnavailable as gone:
+                    difference = comparison.run(steps)
+                except ServerUnavailable as error:
                     difference = ResponseDifference(
-                        both.asked, words=f"the etcd server is unavailable: {gone}"
+                        comparison.asked, words=f"the etcd server is unavailable: {error}"
                     )
             if difference is None:
-                keep(both)
+                keep(comparison)
                 break
             earlier = (DifferingSequence(steps, difference),)
         if difference is not None:
             return evolve(outcome, found=DifferingSequence(steps, difference))
         outcome = evolve(
             outcome,
-            asked=outcome.asked + both.compared,
-            refusals=outcome.refusals + both.refusals,
+            asked=outcome.asked + comparison.compared,
+            refusals=outcome.refusals + comparison.refusals,
             once=outcome.once + earlier,
             tours=(*outcome.tours, name),
         )
@@ -192,13 +198,15 @@ def run_random_sequences(
     """
     began = time.monotonic()
     campaign = _DifferentialTest(server, client, tell, keep)
-    drawn: Any = settings(database=None, deadline=None)(given(request_sequences())(campaign.look))
+    fuzz_target: Any = settings(database=None, deadline=None)(
+        given(request_sequences())(campaign.look)
+    )
     random = Random(first_seed)
     with suppress(
         _ResponseMismatch
     ):  # plain random bytes, because Hypothesis's own examples repeat
         while campaign.asked.total() < requests:
-            drawn.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES_PER_SEQUENCE))
+            fuzz_target.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES_PER_SEQUENCE))
     campaign.shrink()
     seconds = time.monotonic() - began
     return DifferentialTestResult(

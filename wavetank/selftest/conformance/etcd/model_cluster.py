@@ -47,17 +47,18 @@ class InitialState:
 
     def store(self) -> Store:
         """Return the member's initial store."""
-        alone = Membership(
+        membership = Membership(
             FrozenMap({DEFAULT_SERVER_ID: Peer(DEFAULT_SERVER_ID, (self.peer_url,))})
         )
         store = Store(
-            self.revision - 2, auth=AuthStore(revision=self.auth_revision), membership=alone
+            self.revision - 2, auth=AuthStore(revision=self.auth_revision), membership=membership
         )
+        # The put and the delete add two revisions, which brings the store to ``revision``.
         return store.put("a", "").delete("a").compact(self.revision)
 
 
 class ModelCluster:
-    """A modelled one-member cluster. Spare members stay down until :meth:`turn_to` selects them.
+    """A modelled one-member cluster. Spare members stay down until :meth:`turn_to` is called.
 
     ``state`` is the current state. ``member`` is the member that receives the requests.
     """

@@ -69,7 +69,7 @@ class RealCluster:
 
     def ask(self, request: Request) -> tuple[Reply, str]:
         """Send a request. Return the reply and its gRPC status code."""
-        reply, code = self._answer(_map_member_ids(request, self.ids))
+        reply, code = self._send(_map_member_ids(request, self.ids))
         if isinstance(request, MemberAdd) and isinstance(reply, MembersReply):
             new = (peer.id for peer in reply.members if peer.id not in self.ids.values())
             self.ids[request.peer.id] = next(new, 0)
@@ -90,8 +90,8 @@ class RealCluster:
 
     def emptied(self, quota: int) -> InitialState:
         """Empty the first member, whose quota is ``quota``, and return its state."""
-        auth_revision = self._without_users()
-        self._alone()
+        auth_revision = self._reset_auth()
+        self._reset_membership()
         for member, kind in self._call_ok(Alarm()).alarms:
             self._call_ok(Alarm("deactivate", kind, member))
         for lease in self._call_ok(LeaseLeases()).leases:
@@ -103,9 +103,9 @@ class RealCluster:
         return InitialState(revision, auth_revision, self.first.peer_url, quota)
 
     def _call_ok(self, request: Request) -> Any:
-        return self._answer(request)[0]
+        return self._send(request)[0]
 
-    def _answer(self, request: Request) -> tuple[Reply, str]:
+    def _send(self, request: Request) -> tuple[Reply, str]:
         """Send a request. A membership change is preceded by a read, whose result is ignored.
 
         etcd may respond to one change before Raft knows that it is applied, and Raft then silently
@@ -116,7 +116,8 @@ class RealCluster:
             self.client.ask(Range("a"))
         return self.client.ask(request)
 
-    def _without_users(self) -> int:
+    def _reset_auth(self) -> int:
+        """Disable authentication, delete all users and roles, and return the auth revision."""
         self.client.token = ""
         if isinstance(self._call_ok(UserList()), Refused):
             for password in PASSWORDS:
@@ -128,13 +129,14 @@ class RealCluster:
                 self._call_ok(delete(name))
         return getattr(self._call_ok(AuthStatus()), "auth_revision", 1)
 
-    def _alone(self) -> None:
-        own = self.ids[DEFAULT_SERVER_ID] = self._call_ok(Status()).leader
+    def _reset_membership(self) -> None:
+        """Remove all other members, and restore the first member's peer URL."""
+        own_id = self.ids[DEFAULT_SERVER_ID] = self._call_ok(Status()).leader
         for peer in self._call_ok(MemberList()).members:
-            if peer.id != own:
+            if peer.id != own_id:
                 self._call_ok(MemberRemove(peer.id))
             elif peer.peer_urls != (self.first.peer_url,):
-                self._call_ok(MemberUpdate(own, (self.first.peer_url,)))
+                self._call_ok(MemberUpdate(own_id, (self.first.peer_url,)))
 
 
 def _map_member_ids(message: Any, ids: Mapping[Any, Any]) -> Any:

@@ -78,21 +78,25 @@ def encode_watch_output(watches: Mapping[int, Sequence[WatchOutput]]) -> dict[st
 def read_sequences(path: Path) -> Iterator[RecordedSequence]:
     """Yield the sequences of a file. Raises ``BadInput`` with the file and line."""
     for number, data in read_json_lines(path, "one sequence of etcd requests"):
-        at = f"{path}:{number}"
+        location = f"{path}:{number}"
         try:
             exchanges = tuple(
                 (
-                    from_json_data(_STEP_TYPES_BY_NAME[one["ask"]], one["with"], at, "with"),
-                    one["user"],
-                    one["answer"],
+                    from_json_data(
+                        _STEP_TYPES_BY_NAME[exchange["ask"]], exchange["with"], location, "with"
+                    ),
+                    exchange["user"],
+                    exchange["answer"],
                 )
-                for one in data["exchanges"]
+                for exchange in data["exchanges"]
             )
-            beginning = from_json_data(InitialState, data["beginning"], at, "beginning")
-            yield RecordedSequence(at, str(data["etcd"]), beginning, exchanges, data["watches"])
+            beginning = from_json_data(InitialState, data["beginning"], location, "beginning")
+            yield RecordedSequence(
+                location, str(data["etcd"]), beginning, exchanges, data["watches"]
+            )
         except (LookupError, TypeError):
             raise BadInput(
-                f"{at}: expected a line written by `wavetank conform etcd --record`"
+                f"{location}: expected a line written by `wavetank conform etcd --record`"
             ) from None
 
 

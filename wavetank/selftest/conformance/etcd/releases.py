@@ -86,26 +86,33 @@ class ReleaseDifference:
 
 
 def _function_replacement(
-    function: Callable[..., Any], by: Callable[..., Any]
+    function: Callable[..., Any], replacement: Callable[..., Any]
 ) -> tuple[Replacement, ...]:
-    return (Replacement(function.__module__, function.__name__, by),)
+    return (Replacement(function.__module__, function.__name__, replacement),)
 
 
 def _pick_error_puts_first(refusals: tuple[str, ...], alone: bool) -> str:
+    """Return the error that releases before 3.6 report, or "": range errors come last.
+
+    ``alone`` is true for a put outside a transaction, which validates its lease before its key.
+    """
     order = (LEASE_NOT_FOUND, KEY_NOT_FOUND) if alone else ()
-    of_ranges = (REVISION_COMPACTED, FUTURE_REVISION)
+    range_errors = (REVISION_COMPACTED, FUTURE_REVISION)
     return next(
-        iter(sorted(refusals, key=lambda why: (why in of_ranges, *_error_rank(why, order)))), ""
+        iter(
+            sorted(refusals, key=lambda error: (error in range_errors, *_error_rank(error, order)))
+        ),
+        "",
     )
 
 
-def _error_rank(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
-    return (order.index(why),) if why in order else ()
+def _error_rank(error: str, order: tuple[str, ...]) -> tuple[int, ...]:
+    return (order.index(error),) if error in order else ()
 
 
 def _operations_without_put_options(txn: Txn) -> tuple[Operation, ...]:
-    inside = (*txn.success, *txn.failure)
-    return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in inside)
+    operations = (*txn.success, *txn.failure)
+    return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in operations)
 
 
 def _without_nested_txns(operations: tuple[Operation, ...]) -> tuple[Operation, ...]:

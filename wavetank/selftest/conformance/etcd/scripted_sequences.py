@@ -1,4 +1,4 @@
-"""Scripted etcd sequences (tours) that take seconds or need servers of their own."""
+"""Scripted etcd sequences that take seconds or need servers of their own."""
 
 from __future__ import annotations
 

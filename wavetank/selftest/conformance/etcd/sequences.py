@@ -84,9 +84,9 @@ _WATCH_OPTIONS: OptionChoices = {
 }
 
 
-def _option_combinations(options: OptionChoices, most: int) -> tuple[dict[str, Any], ...]:
-    """Return every combination of at most ``most`` of these options, smaller combinations first."""
-    names = (each for count in range(most + 1) for each in combinations(options, count))
+def _option_combinations(options: OptionChoices, max_options: int) -> tuple[dict[str, Any], ...]:
+    """Return every combination of at most ``max_options`` options, smaller ones first."""
+    names = (each for count in range(max_options + 1) for each in combinations(options, count))
     return tuple(
         dict(zip(chosen, values, strict=True))
         for chosen in names
@@ -131,7 +131,7 @@ _deletes = st.sampled_from(
         for key in KEYS
     ]
 )
-_without_keys = st.sampled_from(
+_empty_key_requests = st.sampled_from(
     [Range(""), Put("", "1"), DeleteRange(""), Txn((Compare("", "version", 0),))]
 )
 _operations: st.SearchStrategy[Operation] = st.one_of(
@@ -140,9 +140,9 @@ _operations: st.SearchStrategy[Operation] = st.one_of(
 
 
 def _txn_strategy(operations: st.SearchStrategy[Operation]) -> st.SearchStrategy[Txn]:
-    some = st.lists(operations, max_size=4).map(tuple)
+    branch = st.lists(operations, max_size=4).map(tuple)
     compares = st.lists(st.sampled_from(tuple(_all_txn_compares())), max_size=2).map(tuple)
-    return st.builds(Txn, compares, some, some)
+    return st.builds(Txn, compares, branch, branch)
 
 
 _plain_txns = _txn_strategy(_operations)
@@ -187,7 +187,7 @@ _WEIGHTED_REQUEST_TYPES: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "nested transaction": (3, _nested_txns),
     "lease": (6, _lease_requests),
     "compaction": (2, st.sampled_from([Compact(revision) for revision in REVISIONS])),
-    "without a key": (1, _without_keys),
+    "without a key": (1, _empty_key_requests),
     "watch": (1, _watch_requests),
     "auth": (2, AUTH_REQUESTS),
     "server": (3, MAINTENANCE_REQUESTS),
@@ -209,7 +209,7 @@ _WEIGHT_OVERRIDES: tuple[Mapping[str, int], ...] = (
 and alarms of the other kind (etcd pull request 22386), so no theme combines two of these.
 """
 
-_kinds = [
+_request_kinds_by_theme = [
     st.sampled_from(
         [
             kind
@@ -227,7 +227,8 @@ def request_sequences(draw: st.DrawFn) -> list[Any]:
     theme = draw(st.sampled_from(range(len(_WEIGHT_OVERRIDES))))
     drawn: list[Any] = draw(ENABLE_AUTH_STEPS) if "login" in _WEIGHT_OVERRIDES[theme] else []
     drawn += [
-        draw(_WEIGHTED_REQUEST_TYPES[draw(_kinds[theme])][1]) for _ in range(MAX_SEQUENCE_LENGTH)
+        draw(_WEIGHTED_REQUEST_TYPES[draw(_request_kinds_by_theme[theme])][1])
+        for _ in range(MAX_SEQUENCE_LENGTH)
     ]
     return [each for each in drawn if not may_crash_etcd(each)]
 
@@ -238,10 +239,14 @@ def shrink_candidates(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
     """
     size = len(steps)
     while size:
-        yield from ((*steps[:at], *steps[at + size :]) for at in range(0, len(steps), size))
+        yield from (
+            (*steps[:index], *steps[index + size :]) for index in range(0, len(steps), size)
+        )
         size //= 2
-    for at, step in enumerate(steps):
-        yield from ((*steps[:at], plain, *steps[at + 1 :]) for plain in _simplify_step(step))
+    for index, step in enumerate(steps):
+        yield from (
+            (*steps[:index], simpler, *steps[index + 1 :]) for simpler in _simplify_step(step)
+        )
 
 
 def _simplify_step(step: Any) -> Iterator[Any]:
@@ -251,10 +256,10 @@ def _simplify_step(step: Any) -> Iterator[Any]:
     if isinstance(step, Txn):
         yield from (*step.success, *step.failure)
     for each in fields(type(step)):
-        held = getattr(step, each.name)
+        value = getattr(step, each.name)
         if isinstance(step, Txn):
-            yield from (evolve(step, **{each.name: fewer}) for fewer in shrink_candidates(held))
-        elif each.default not in (NOTHING, held):
+            yield from (evolve(step, **{each.name: fewer}) for fewer in shrink_candidates(value))
+        elif each.default not in (NOTHING, value):
             yield evolve(step, **{each.name: each.default})
 
 
@@ -265,10 +270,12 @@ def may_crash_etcd(request: Any) -> bool:
     deleted its key. etcd rejects such a transaction, except if the deletion extends to the end of
     the key space.
     """
-    done = list(_flatten_txn_operations(request))
-    to_the_end = any(isinstance(each, DeleteRange) and each.range_end == "\0" for each in done)
-    return to_the_end and any(
-        isinstance(each, Put) and (each.ignore_value or each.ignore_lease) for each in done
+    operations = list(_flatten_txn_operations(request))
+    deletes_to_end = any(
+        isinstance(each, DeleteRange) and each.range_end == "\0" for each in operations
+    )
+    return deletes_to_end and any(
+        isinstance(each, Put) and (each.ignore_value or each.ignore_lease) for each in operations
     )
 
 

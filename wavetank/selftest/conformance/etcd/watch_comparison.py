@@ -53,23 +53,23 @@ class ModelWatches:
     def ask(self, request: WatchRequest, store: Store, user: str) -> None:
         """Send a request on the stream. The stream belongs to the first user who sends one."""
         self._stream, response = (self._stream or WatchStream(user=user)).ask(request, store)
-        self._note(() if response is None else (response,))
+        self._record(() if response is None else (response,))
         self.moved_on(store)
 
     def moved_on(self, store: Store) -> None:
         """Collect the watches' responses after the store has changed."""
         if self._stream is not None:
             self._stream, responses = self._stream.tell(store)
-            self._note(responses)
+            self._record(responses)
 
     def waited(self, store: Store) -> None:
         """Collect the watches' responses after progress notification intervals have passed."""
         self.moved_on(store)
         if self._stream is not None:
             self._stream, responses = self._stream.after_interval(store)
-            self._note(responses)
+            self._record(responses)
 
-    def _note(self, responses: Iterable[WatchResponse]) -> None:
+    def _record(self, responses: Iterable[WatchResponse]) -> None:
         for response in responses:
             self.received[response.watch_id].extend(_split_response(response))
 
@@ -97,14 +97,16 @@ class WatchComparison:
         self.expected.waited(store)
         return self.settled()
 
-    def _note(self, response: WatchResponse) -> None:
+    def _record(self, response: WatchResponse) -> None:
         """Record a real response. Repeated progress notifications depend on timing and count
         once.
         """
-        heard = self.heard[response.watch_id]
+        real_output = self.heard[response.watch_id]
         is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
-        if not (is_progress and response.watch_id != INVALID_WATCH_ID and heard[-1:] == [response]):
-            heard.extend(_split_response(response))
+        if not (
+            is_progress and response.watch_id != INVALID_WATCH_ID and real_output[-1:] == [response]
+        ):
+            real_output.extend(_split_response(response))
 
     def say(self, request: WatchRequest, store: Store, user: str) -> str:
         """Send a request on both streams. Return a description of the difference, or ""."""
@@ -147,13 +149,13 @@ class WatchComparison:
             response = self._real.hear(RESPONSE_TIMEOUT)
             if response is None:
                 break
-            self._note(response)
+            self._record(response)
         while (response := self._real.hear(0)) is not None:
-            self._note(response)
-        for number in sorted({*self.heard, *self.expected.received}):
-            heard, expected = self.heard[number], self.expected.received[number]
-            if heard != expected:
-                return _format_difference(number, heard, expected)
+            self._record(response)
+        for watch_id in sorted({*self.heard, *self.expected.received}):
+            real_output, expected = self.heard[watch_id], self.expected.received[watch_id]
+            if real_output != expected:
+                return _format_difference(watch_id, real_output, expected)
         return ""
 
     def close(self) -> None:
@@ -170,12 +172,18 @@ def _split_response(response: WatchResponse) -> Iterable[WatchOutput]:
         yield rest
 
 
-def _format_difference(number: int, heard: list[WatchOutput], expected: list[WatchOutput]) -> str:
+def _format_difference(
+    watch_id: int, real_output: list[WatchOutput], expected: list[WatchOutput]
+) -> str:
     index = next(
-        (n for n, pair in enumerate(zip(heard, expected, strict=False)) if pair[0] != pair[1]),
-        min(len(heard), len(expected)),
+        (
+            n
+            for n, pair in enumerate(zip(real_output, expected, strict=False))
+            if pair[0] != pair[1]
+        ),
+        min(len(real_output), len(expected)),
     )
-    real = heard[index] if index < len(heard) else "no further response"
+    real = real_output[index] if index < len(real_output) else "no further response"
     modelled = expected[index] if index < len(expected) else "no further response"
-    where = f"watch {number}, response {index + 1}"
+    where = f"watch {watch_id}, response {index + 1}"
     return f"{where}: {real!s:.400}; the model: {modelled!s:.400}"

@@ -31,10 +31,10 @@ def read_service_descriptors(kubelet: Path) -> tuple[Any, ...]:
     _, found, rest = kubelet.read_bytes().partition(_DESCRIPTOR_START)
     if not found:
         raise BadInput(f"{kubelet}: expected kubelet 1.34 or later")
-    described = DescriptorPool().AddSerializedFile(
+    file_descriptor = DescriptorPool().AddSerializedFile(
         _DESCRIPTOR_START + rest.partition(_DESCRIPTOR_END)[0] + _DESCRIPTOR_END
     )
-    return tuple(described.services_by_name.values())
+    return tuple(file_descriptor.services_by_name.values())
 
 
 @contextmanager
@@ -51,7 +51,7 @@ def serve_cri(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
         for method in service.methods:
             name = re.sub(r"\B(?=[A-Z])", "_", method.name).lower()
             handlers[method.name] = _build_grpc_handler(
-                method, getattr(runtime, name, lambda asked: None)
+                method, getattr(runtime, name, lambda request_data: None)
             )
         generic = grpc.method_handlers_generic_handler(service.full_name, handlers)
         server.add_generic_rpc_handlers([generic])
@@ -63,22 +63,22 @@ def serve_cri(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
         server.stop(0)
 
 
-def _build_grpc_handler(method: Any, answer: Callable[[Any], Any]) -> Any:
+def _build_grpc_handler(method: Any, implementation: Callable[[Any], Any]) -> Any:
     request, response = GetMessageClass(method.input_type), GetMessageClass(method.output_type)
     last: list[Any] = [({}, b"")]  # cached: the kubelet requests the same long lists every second
 
     def handle(data: bytes, context: Any) -> Any:
-        asked = MessageToDict(request.FromString(data), preserving_proto_field_name=True)
+        request_data = MessageToDict(request.FromString(data), preserving_proto_field_name=True)
         try:
-            result = answer(asked) or {}
+            result = implementation(request_data) or {}
         except LookupError as error:
             context.abort(grpc.StatusCode.NOT_FOUND, f"{error.args[0]}: not found")
         except TimeoutError:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "timeout")
-        before, encoded = last[0]
-        if result != before:
+        cached_result, encoded = last[0]
+        if result != cached_result:
             encoded = ParseDict(result, response(), ignore_unknown_fields=True).SerializeToString()
-            if not asked.get("filter"):
+            if not request_data.get("filter"):
                 last[0] = result, encoded
         return encoded
 

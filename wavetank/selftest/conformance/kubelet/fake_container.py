@@ -83,9 +83,9 @@ class FakeContainer:
         """Simulate SIGTERM, then SIGKILL after ``seconds``. Returns when the container has
         exited.
         """
-        takes = self.does.stops_in
-        if self.runs and takes is not None and takes < seconds:
-            self._over.wait(takes)
+        duration = self.does.stops_in
+        if self.runs and duration is not None and duration < seconds:
+            self._over.wait(duration)
             self.end(0)
         elif self.runs:
             self._over.wait(seconds)
@@ -97,15 +97,15 @@ class FakeContainer:
         """
         match " ".join(command).split():
             case ["probe"]:
-                takes, is_good = self.does.answers_in, self.answers
+                duration, succeeds = self.does.answers_in, self.answers
             case [*_, "sleep", seconds]:
-                takes, is_good = int(seconds), True
+                duration, succeeds = int(seconds), True
             case _:
-                takes, is_good = self.does.hook_takes, True
-        self._over.wait(min(takes, timeout or takes))
-        if 0 < timeout <= takes:
+                duration, succeeds = self.does.hook_takes, True
+        self._over.wait(min(duration, timeout or duration))
+        if 0 < timeout <= duration:
             raise TimeoutError
-        return 0 if is_good else 1
+        return 0 if succeeds else 1
 
     def live(self) -> None:
         """Do what is due by now: exit, open the ports, or close them."""
@@ -125,9 +125,9 @@ class FakeContainer:
     def _listen(self, listening: socket.socket) -> None:
         with listening, suppress(OSError):
             while True:
-                Thread(target=self._answer, args=listening.accept()[:1], daemon=True).start()
+                Thread(target=self._respond, args=listening.accept()[:1], daemon=True).start()
 
-    def _answer(self, connection: socket.socket) -> None:
+    def _respond(self, connection: socket.socket) -> None:
         with connection, suppress(OSError):
             is_hook = connection.recv(4096).startswith(b"GET /hook")
             time.sleep(self.does.hook_takes if is_hook else self.does.answers_in)

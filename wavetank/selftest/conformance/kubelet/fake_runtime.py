@@ -1,7 +1,8 @@
 """A container runtime with fake containers, for a real kubelet.
 
-Each method with a parameter ``asked`` implements the Container Runtime Interface call of that name
-(k8s.io/cri-api). Calls come from many threads, so a status is always replaced, never mutated.
+Each method with a parameter ``asked`` (the request, as JSON data) implements the Container Runtime
+Interface call of that name (k8s.io/cri-api). Calls come from many threads, so a status is always
+replaced, never mutated.
 """
 
 from __future__ import annotations
@@ -52,11 +53,11 @@ class FakeRuntime:
 
     def run_pod_sandbox(self, asked: Any) -> Any:
         """Create a sandbox with its own IP address."""
-        made = _new_status(asked["config"], "SANDBOX_READY")
-        address = str(IPv4Address("127.1.0.0") + int(made["id"]))
-        own = {"network": {"ip": address}, "linux": {"namespaces": {"options": {}}}}
-        self._sandboxes[made["id"]] = made | own
-        return {"pod_sandbox_id": made["id"]}
+        sandbox = _new_status(asked["config"], "SANDBOX_READY")
+        address = str(IPv4Address("127.1.0.0") + int(sandbox["id"]))
+        networking = {"network": {"ip": address}, "linux": {"namespaces": {"options": {}}}}
+        self._sandboxes[sandbox["id"]] = sandbox | networking
+        return {"pod_sandbox_id": sandbox["id"]}
 
     def stop_pod_sandbox(self, asked: Any) -> None:
         """Stop a sandbox and kill its running containers."""
@@ -86,8 +87,8 @@ class FakeRuntime:
         status |= {"pod_sandbox_id": sandbox["id"], "image": {"image": image}, "image_ref": image}
         status["log_path"] = f"{asked['sandbox_config']['log_directory']}/{config['log_path']}"
         Path(status["log_path"]).touch()
-        played = FakeContainer(config, self.images[image], sandbox["network"]["ip"], status)
-        self.containers[status["id"]] = played
+        container = FakeContainer(config, self.images[image], sandbox["network"]["ip"], status)
+        self.containers[status["id"]] = container
         return {"container_id": status["id"]}
 
     def start_container(self, asked: Any) -> None:
@@ -149,12 +150,12 @@ def _new_status(config: Any, state: str) -> dict[str, Any]:
     return kept | {"id": f"{next(_ID_COUNTER):016}", "state": state, "created_at": time.time_ns()}
 
 
-def _filter_statuses(statuses: Iterable[Any], asked: Any, first_state: str) -> list[Any]:
+def _filter_statuses(statuses: Iterable[Any], request: Any, first_state: str) -> list[Any]:
     """Return the statuses that match the request's filter.
 
     ``first_state`` is the enum's zero value, which protobuf omits from a state filter.
     """
-    wanted = dict(asked.get("filter", {}))
+    wanted = dict(request.get("filter", {}))
     labels = wanted.pop("label_selector", {})
     if "state" in wanted:
         wanted["state"] = wanted["state"].get("state", first_state)

@@ -42,6 +42,8 @@ MAX_REQUESTS_PER_SECOND = 12
 
 
 class _FaultyReplay(KubeletReplay):
+    """A replay in which requests are randomly delayed or fail, and the cache may be stale."""
+
     def __init__(self, story: Any, driven: bool, seed: int) -> None:
         super().__init__(story, driven)
         self._random = Random(f"{story['name']} {seed}")
@@ -53,13 +55,13 @@ class _FaultyReplay(KubeletReplay):
                     pass
             self.take(Reconcile(self.kubelet, HEARTBEAT_QUEUE_KEY))
         for _ in range(MAX_REQUESTS_PER_SECOND):
-            request, luck = self._next_request(), self._random.random()
-            if request is None or luck < DELAY_RATE:
+            request, draw = self._next_request(), self._random.random()
+            if request is None or draw < DELAY_RATE:
                 return
-            fate = (
-                self._random.choice((RefuseWrite, LoseAnswer)) if luck > 1 - FAILURE_RATE else Send
+            action_type = (
+                self._random.choice((RefuseWrite, LoseAnswer)) if draw > 1 - FAILURE_RATE else Send
             )
-            self.take(fate(request.process, request.key))
+            self.take(action_type(request.process, request.key))
             if self._random.random() < STALE_CACHE_RATE:
                 for key in (HEARTBEAT_QUEUE_KEY, *self.plane.processes[self.kubelet].queue):
                     self.take(Reconcile(self.kubelet, str(key)))
@@ -67,36 +69,42 @@ class _FaultyReplay(KubeletReplay):
     def _next_request(self) -> Send | None:
         """Run the kubelet until it is about to send a request, and return that request."""
         if kubelet_only_model().why_not(self.plane, CatchUp(self.kubelet)) is None:
-            for small, step in kubelet_only_model().transitions(self.plane, CatchUp(self.kubelet)):
-                if isinstance(small, Send):
-                    return small
-                self.go(small, step)
+            for small_step, step in kubelet_only_model().transitions(
+                self.plane, CatchUp(self.kubelet)
+            ):
+                if isinstance(small_step, Send):
+                    return small_step
+                self.go(small_step, step)
         return None
 
     def look(self) -> None:
-        pass
+        """Record nothing, because only the invariants are checked."""
 
 
 def find_violation_under_faults(story: Any, driven: bool, seed: int) -> str:
     """Replay the scenario with faults. Return the first invariant violation, or ""."""
-    life = _FaultyReplay(story, driven, seed)
-    life.live()
-    return "".join(f"{story['name']}: {each}" for each in life.broken[:1])
+    replay = _FaultyReplay(story, driven, seed)
+    replay.live()
+    return "".join(f"{story['name']}: {each}" for each in replay.broken[:1])
 
 
-def _replay_with_and_without_faults(story: Any, driven: bool) -> str:
-    found = (find_violation_under_faults(story, driven, seed) for seed in range(SEEDS_PER_SCENARIO))
-    return first_unexpected_difference(story, driven) or next(filter(None, found), "")
+def _replay_with_and_without_faults(scenario: Any, driven: bool) -> str:
+    found = (
+        find_violation_under_faults(scenario, driven, seed) for seed in range(SEEDS_PER_SCENARIO)
+    )
+    return first_unexpected_difference(scenario, driven) or next(filter(None, found), "")
 
 
 def build_mutation_trials(path: Path) -> list[Callable[[], str]]:
     """Return the trials for mutation testing: every scenario as recorded, then some with faults."""
-    ways = [(story, driven) for story in read_scenarios(path) for driven in replay_modes(story)]
+    replays = [
+        (scenario, driven) for scenario in read_scenarios(path) for driven in replay_modes(scenario)
+    ]
     return [
-        *(partial(first_unexpected_difference, *each) for each in ways),
+        *(partial(first_unexpected_difference, *each) for each in replays),
         *(
-            partial(_replay_with_and_without_faults, story, driven)
-            for story, driven in ways
-            if story["name"] in RACY_SCENARIOS.split()
+            partial(_replay_with_and_without_faults, scenario, driven)
+            for scenario, driven in replays
+            if scenario["name"] in RACY_SCENARIOS.split()
         ),
     ]

@@ -70,9 +70,11 @@ class RealNode:
             cwd=self.folder,
             start_new_session=True,
         )
-        self._used = 0, 0
+        self._usage = 0, 0
         images = {
-            image: does for each in stories for image, does in behaviours_by_image(each).items()
+            image: behaviour
+            for each in stories
+            for image, behaviour in behaviours_by_image(each).items()
         }
         self.runtime = FakeRuntime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
@@ -132,9 +134,9 @@ class RealNode:
         for each in containers:
             each.live()
         memory, disk = (sum(each.memory for each in containers), sum(e.disk for e in containers))
-        if (memory, disk) == self._used:
+        if (memory, disk) == self._usage:
             return
-        self._used = memory, disk
+        self._usage = memory, disk
         with (self.folder / "used").open("r+") as used:
             used.write(f"{memory:020}")
         with (self.folder / "disk/written").open("ab") as written, suppress(OSError):
@@ -147,7 +149,7 @@ class RealNode:
         """
         for each in list(self.runtime.containers.values()):
             if each.runs:
-                story, pod, name = (
+                scenario, pod, name = (
                     each.status["labels"][f"io.kubernetes.{label}"]
                     for label in ("pod.namespace", "pod.name", "container.name")
                 )
@@ -157,7 +159,7 @@ class RealNode:
                     if mount["container_path"].startswith("/data"):
                         path = Path(f"/proc/{self.kubelet.pid}/root{mount['host_path']}")
                         with suppress(OSError):
-                            inside = [path] if path.is_file() else path.glob("[!.]*")
-                            files += [file.read_text() for file in inside]
-                given = sorted({value for value in values if value.startswith("v-")})
-                yield story, f"{pod}/{name}", {"env": given, "files": sorted(set(files))}
+                            mounted_files = [path] if path.is_file() else path.glob("[!.]*")
+                            files += [file.read_text() for file in mounted_files]
+                env_values = sorted({value for value in values if value.startswith("v-")})
+                yield scenario, f"{pod}/{name}", {"env": env_values, "files": sorted(set(files))}

@@ -65,25 +65,34 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, Non
         raise BadInput("--record needs Linux with cgroups v1, and the unshare and ip commands")
     for attempt in range(1, ATTEMPTS + 1):
         disturbed = set()
-        for story in _record_in_subprocess(folder, stories) if stories else ():
+        for scenario in _record_in_subprocess(folder, stories) if stories else ():
             if (
-                story["stalled"] > max(MAX_STALL_SECONDS, story["seconds"] / 60)
+                scenario["stalled"] > max(MAX_STALL_SECONDS, scenario["seconds"] / 60)
                 and attempt < ATTEMPTS
             ):
-                disturbed.add(story["name"])
+                disturbed.add(scenario["name"])
             else:
-                yield story
+                yield scenario
         stories = [each for each in stories if each["name"] in disturbed]
 
 
-def _record_in_subprocess(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
-    inside = [sys.executable, "-m", __name__, str(folder.resolve())]
-    command = [*UNSHARE_COMMAND, "sh", "-ec", SANDBOX_SCRIPT, "sh", "env", "TMPDIR=/run", *inside]
+def _record_in_subprocess(folder: Path, scenarios: Sequence[Any]) -> Iterator[Any]:
+    child_command = [sys.executable, "-m", __name__, str(folder.resolve())]
+    command = [
+        *UNSHARE_COMMAND,
+        "sh",
+        "-ec",
+        SANDBOX_SCRIPT,
+        "sh",
+        "env",
+        "TMPDIR=/run",
+        *child_command,
+    ]
     with TemporaryDirectory(prefix="wavetank-kubelet-") as scratch:
-        (given := Path(scratch, "stories")).write_text(json.dumps(stories))
+        (input_file := Path(scratch, "stories")).write_text(json.dumps(scenarios))
         log = Path(scratch, "log")
         with (
-            given.open("rb") as stdin,
+            input_file.open("rb") as stdin,
             Process(
                 "the kubelet recorder",
                 command,
@@ -102,12 +111,12 @@ class _ScenarioRecorder:
 
     def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
         self._server = server
-        self._stories = sorted(stories, key=lambda each: -each["seconds"])
-        self._seen: dict[str, list[Any]] = {each["name"]: [] for each in stories}
+        self._scenarios = sorted(stories, key=lambda each: -each["seconds"])
+        self._observations: dict[str, list[Any]] = {each["name"]: [] for each in stories}
         self._last: dict[tuple[str, str], Any] = {}
-        self._looks: list[float] = []
+        self._poll_times: list[float] = []
         self._ready: set[str] = set()
-        self._busy: dict[str, RealNode] = {}
+        self._running_nodes: dict[str, RealNode] = {}
         self.nodes = {
             name: RealNode(name, [each for each in stories if each["node"] == name], command)
             for name in {each["node"] for each in stories}
@@ -117,24 +126,24 @@ class _ScenarioRecorder:
         for kind in ("Pod", "Node", "Lease"):
             Thread(target=self._watch, args=(kind,), daemon=True).start()
         for move in SETUP_STEPS:
-            self._send(*http_request_for_step(self._stories[0], move))
+            self._send(*http_request_for_step(self._scenarios[0], move))
         now = time.time()
         scripts = [
-            (now + place * START_INTERVAL_SECONDS, self._record(story))
-            for place, story in enumerate(self._stories)
+            (now + index * START_INTERVAL_SECONDS, self._record(scenario))
+            for index, scenario in enumerate(self._scenarios)
         ]
         yield from filter(None, run_timed_coroutines([(now, self._observe_containers()), *scripts]))
 
     def _record(self, story: Any) -> TimedCoroutine:
         name, node = story["name"], self.nodes[story["node"]]
         self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
-        if node.name not in self._busy:
-            self._busy[node.name] = node
+        if node.name not in self._running_nodes:
+            self._running_nodes[node.name] = node
             node.start()
-        patience = time.time() + TIMEOUT_SECONDS
+        deadline = time.time() + TIMEOUT_SECONDS
         while node.name not in self._ready:
             node.kubelet.check_running()
-            if time.time() > patience:
+            if time.time() > deadline:
                 raise node.kubelet.error(f"is not ready after {TIMEOUT_SECONDS} s")
             yield time.time() + POLL_INTERVAL_SECONDS
         begins, uid = int(time.time()) + 2, ""
@@ -148,15 +157,22 @@ class _ScenarioRecorder:
             if code in (400, 403, 422):
                 raise BadInput(f"{name}: {answer['message']}")
         yield begins + story["seconds"]
-        seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
-        seen = [each for each in seen if each[1].startswith(("Container", *compared_kinds(story)))]
+        observations = [
+            [round(when - begins, 1), *observation]
+            for when, *observation in self._observations.pop(name)
+        ]
+        observations = [
+            each
+            for each in observations
+            if each[1].startswith(("Container", *compared_kinds(story)))
+        ]
         if node.name != SHARED_NODE:
-            self._busy.pop(node.name).lose_power()
+            self._running_nodes.pop(node.name).lose_power()
         self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
-        looks = pairwise((*self._looks, time.time()))
-        stalled = max(after - before for before, after in looks if after > begins)
-        about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
-        return story | about | {"seen": seen}
+        poll_intervals = pairwise((*self._poll_times, time.time()))
+        stalled = max(after - before for before, after in poll_intervals if after > begins)
+        run_info = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
+        return story | run_info | {"seen": observations}
 
     def _send(
         self, method: str, path: str, body: Any, type: str = JSON_CONTENT_TYPE
@@ -168,14 +184,17 @@ class _ScenarioRecorder:
             return response.status, json.load(response)
 
     def _observe_containers(self) -> TimedCoroutine:
-        while self._seen:
-            self._looks.append(time.time())
-            now = {key: None for key in list(self._last) if key[1].startswith("Container")}
-            for node in self._busy.values():
+        while self._observations:
+            self._poll_times.append(time.time())
+            current = {key: None for key in list(self._last) if key[1].startswith("Container")}
+            for node in self._running_nodes.values():
                 node.live()
-                now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
-            for (story, what), has in now.items():
-                self._note(story, what, has)
+                current |= {
+                    (scenario, f"Container {name}"): values
+                    for scenario, name, values in node.running()
+                }
+            for (scenario, subject), values in current.items():
+                self._record_change(scenario, subject, values)
             yield time.time() + POLL_INTERVAL_SECONDS
 
     def _watch(self, kind: str) -> None:
@@ -190,7 +209,7 @@ class _ScenarioRecorder:
                 name, is_gone = metadata["name"], event["type"] == "DELETED"
                 if kind == "Lease":
                     held = {"holder": event["object"]["spec"]["holderIdentity"]}
-                    self._note(name, f"Lease {name}", None if is_gone else held)
+                    self._record_change(name, f"Lease {name}", None if is_gone else held)
                     continue
                 if kind == "Node":
                     status = {key: status.get(key, []) for key in ("conditions", "volumesInUse")}
@@ -198,24 +217,24 @@ class _ScenarioRecorder:
                         self._ready.add(name)
                 metadata.pop("managedFields", None)
                 obj = None if is_gone else {"metadata": metadata, "status": status}
-                self._note(metadata.get("namespace", name), f"{kind} {name}", obj)
+                self._record_change(metadata.get("namespace", name), f"{kind} {name}", obj)
 
-    def _note(self, story: str, what: str, now: Any) -> None:
+    def _record_change(self, story: str, what: str, now: Any) -> None:
         if self._last.get((story, what)) != now:
             self._last[story, what] = now
-            self._seen.get(story, []).append((time.time(), what, now))
+            self._observations.get(story, []).append((time.time(), what, now))
 
 
 def _record_inside_sandbox(folder: Path) -> None:
-    stories = json.load(sys.stdin)
+    scenarios = json.load(sys.stdin)
     with run_api_server(str(folder / "kube-apiserver")) as server, ExitStack() as started:
         command = [str(folder / "kubelet"), f"--kubeconfig={server.kubeconfig()}"]
-        recorder = _ScenarioRecorder(server, stories, command)
+        recorder = _ScenarioRecorder(server, scenarios, command)
         for node in recorder.nodes.values():
             started.enter_context(serve_cri(node.runtime, folder / "kubelet", node.folder / "cri"))
             started.callback(node.lose_power)
-        for story in recorder.recordings():
-            sys.stdout.write(f"{json.dumps(story)}\n")
+        for scenario in recorder.recordings():
+            sys.stdout.write(f"{json.dumps(scenario)}\n")
             sys.stdout.flush()
 
 

@@ -59,25 +59,29 @@ def _kubelet_invariant_checker() -> Checker[ControlPlane]:
     return Checker.of(kubelet_only_model(), selected)
 
 
-def _scenario_config(story: Any, driven: bool) -> KubeConfig:
-    node = example_node(story["node"], "zone-a")
-    has = {"cpu": scenarios.CPU, "memory": scenarios.MEMORY, "ephemeral-storage": scenarios.DISK}
-    capacity = FrozenMap(has | {"pods": story.get("pods", 1000)})
+def _scenario_config(scenario: Any, driven: bool) -> KubeConfig:
+    node = example_node(scenario["node"], "zone-a")
+    resources = {
+        "cpu": scenarios.CPU,
+        "memory": scenarios.MEMORY,
+        "ephemeral-storage": scenarios.DISK,
+    }
+    capacity = FrozenMap(resources | {"pods": scenario.get("pods", 1000)})
     allocatable = capacity.set("memory", scenarios.MEMORY - (100 << 20))
     status = NodeStatus(allocatable, node.status.conditions, capacity=capacity)
     disks = StorageClass(ObjectMeta("unused", ""), "example.com/disks")
     return KubeConfig(
         nodes=(evolve(node, status=status),),
-        objects=(disks,) if "persistentVolumeClaim" in str(story["moves"]) else (),
+        objects=(disks,) if "persistentVolumeClaim" in str(scenario["moves"]) else (),
         controllers=(CLIENTS_PROCESS,),
         watch_window=10_000,
         faults=FrozenMap(dict.fromkeys(FAULTS, 1000)),
-        begins=format_time(story["begins"]),
-        behaviours=FrozenMap({} if driven else scenarios.behaviours_by_image(story)),
+        begins=format_time(scenario["begins"]),
+        behaviours=FrozenMap({} if driven else scenarios.behaviours_by_image(scenario)),
         missing_images=(scenarios.MISSING_IMAGE,)
-        if scenarios.MISSING_IMAGE in str(story["moves"])
+        if scenarios.MISSING_IMAGE in str(scenario["moves"])
         else (),
-        static_pods=tuple(decode(Pod, each) for each in story["static"]),
+        static_pods=tuple(decode(Pod, each) for each in scenario["static"]),
     )
 
 
@@ -97,41 +101,41 @@ class KubeletReplay:
         self.broken: list[str] = []
         self.second, self._uid = 0, ""
         self._readings = _kubelet_invariant_checker().start(self.plane)[0]
-        self._does, self._kinds = (
+        self._behaviours, self._kinds = (
             scenarios.behaviours_by_image(story),
             scenarios.compared_kinds(story),
         )
-        self._shown: dict[str, Any] = {}
-        self._values: dict[int, list[str]] = {}
+        self._last_observed: dict[str, Any] = {}
+        self._values_by_revision: dict[int, list[str]] = {}
         self._stop_requested: dict[str, int] = {}
 
     def live(self) -> None:
         """Replay the scenario from its first second to its last."""
         moves, end = self.story["moves"], self.story["seconds"]
         for move in (["POST", "Namespace", self.story["name"], {}], *scenarios.SETUP_STEPS):
-            self._ask(move)
+            self._send_request(move)
         self.work()
         while self.second < end:
             for move in (move for second, *move in moves if second == self.second):
                 self._move(move)
             self.work()
-            while self.driven and any(map(self.take, self._what_containers_do())):
+            while self.driven and any(map(self.take, self._due_container_actions())):
                 self.work()
-            later = [each[0] - self.second for each in moves if each[0] > self.second]
-            passing = (
+            move_delays = [each[0] - self.second for each in moves if each[0] > self.second]
+            step_seconds = (
                 1
                 if self.driven
-                else min((end - self.second, *later, *pending_timer_delays(self.plane)))
+                else min((end - self.second, *move_delays, *pending_timer_delays(self.plane)))
             )
-            self.second += passing
-            self.take(PassTime(passing))
+            self.second += step_seconds
+            self.take(PassTime(step_seconds))
 
     def take(self, action: Action) -> bool:
         """Take the action if it is enabled, and return whether it was."""
         if kubelet_only_model().why_not(self.plane, action) is not None:
             return False
-        for small, step in kubelet_only_model().transitions(self.plane, action):
-            self.go(small, step)
+        for small_step, step in kubelet_only_model().transitions(self.plane, action):
+            self.go(small_step, step)
         return True
 
     def go(self, action: Action, step: Transition[ControlPlane]) -> None:
@@ -155,15 +159,15 @@ class KubeletReplay:
             actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
             self.take(actions[scenarios.NODE_STEPS.index(move[0])])
             return
-        answer = self._ask(move)
+        answer = self._send_request(move)
         self._uid = answer["metadata"].get("uid", "")
         values = [*answer.get("data", {}).values()] if move[1] == "ConfigMap" else []
-        coded = answer.get("binaryData" if move[1] == "ConfigMap" else "data", {})
-        values += [b64decode(each).decode() for each in coded.values()]
-        self._values.setdefault(self.plane.store.revision, values)
+        base64_data = answer.get("binaryData" if move[1] == "ConfigMap" else "data", {})
+        values += [b64decode(each).decode() for each in base64_data.values()]
+        self._values_by_revision.setdefault(self.plane.store.revision, values)
         self.look()
 
-    def _ask(self, move: list[Any]) -> Any:
+    def _send_request(self, move: list[Any]) -> Any:
         method, path, body, type = scenarios.http_request_for_step(self.story, move, uid=self._uid)
         call = Call("story", method, path, content_type=type, body=json.dumps(body))
         step = kubelet_only_model().step(self.plane, call)
@@ -172,50 +176,62 @@ class KubeletReplay:
 
     @property
     def _sandboxes(self) -> Iterator[Sandbox]:
-        there = self.plane.machines[self.story["node"]].pods.values()
-        return (each for each in there if each.state != "stopped")
+        sandboxes = self.plane.machines[self.story["node"]].pods.values()
+        return (each for each in sandboxes if each.state != "stopped")
 
     def look(self) -> None:
         """Record every object that has changed since the previous call."""
-        now: dict[str, Any] = {}
+        current: dict[str, Any] = {}
         for kind in self._kinds:
             for each in self.plane.objects(kind):
                 shown = {"holder": each.spec.holder_identity} if kind == "Lease" else each
-                now[f"{kind} {each.metadata.name}"] = shown
+                current[f"{kind} {each.metadata.name}"] = shown
         for sandbox in self._sandboxes:
             for run in (each for each in sandbox.containers if each.state == "running"):
-                now[f"Container {sandbox.key.partition('/')[2]}/{run.name}"] = {
-                    key: sorted({value for each in read.values() for value in self._values[each]})
+                current[f"Container {sandbox.key.partition('/')[2]}/{run.name}"] = {
+                    key: sorted(
+                        {
+                            value
+                            for each in read.values()
+                            for value in self._values_by_revision[each]
+                        }
+                    )
                     for key, read in (("env", run.given), ("files", sandbox.mounted))
                 }
-        for what in self._shown | now:
-            obj, before = now.get(what), self._shown.get(what)
+        for subject in self._last_observed | current:
+            obj, before = current.get(subject), self._last_observed.get(subject)
             if obj is not before and obj != before:
                 if obj is not None and not isinstance(obj, dict):
                     add_derived_fields(obj := encode_object(obj))
-                self.seen.append((self.second, what, obj))
-        self._shown = now
+                self.seen.append((self.second, subject, obj))
+        self._last_observed = current
 
-    def _what_containers_do(self) -> Iterator[Action]:
+    def _due_container_actions(self) -> Iterator[Action]:
         now = self.plane.clock
         for sandbox in self._sandboxes:
             key, pod = sandbox.key, self.plane.object("Pod", sandbox.key)
             if pod is None or pod.metadata.uid != sandbox.uid:
                 continue
             runs = [
-                (now - (run.started_at or 0), self._does[container_named(pod, run.name).image])
+                (
+                    now - (run.started_at or 0),
+                    self._behaviours[container_named(pod, run.name).image],
+                )
                 for run in sandbox.containers
                 if run.state == "running"
             ]
             if sandbox.state == "stopping":
                 waited = now - self._stop_requested.setdefault(sandbox.uid, now)
-                if all(does.stops_in is not None and does.stops_in <= waited for _, does in runs):
+                if all(
+                    behaviour.stops_in is not None and behaviour.stops_in <= waited
+                    for _, behaviour in runs
+                ):
                     yield containers.StopContainer(key)
-            for age, does in runs:
-                if does.ends_after is not None and age >= does.ends_after:
-                    badly, well = containers.ContainerCrashes, containers.FinishContainer
-                    yield badly(key) if does.exit_code else well(key)
-            is_open = all(age >= does.opens_after for age, does in runs)
+            for age, behaviour in runs:
+                if behaviour.ends_after is not None and age >= behaviour.ends_after:
+                    crash, finish = containers.ContainerCrashes, containers.FinishContainer
+                    yield crash(key) if behaviour.exit_code else finish(key)
+            is_open = all(age >= behaviour.opens_after for age, behaviour in runs)
             if is_open and not is_in_initial_delay(pod, sandbox, now):
                 yield containers.BecomeReady(key)
 
@@ -227,16 +243,20 @@ def replay_modes(story: Any) -> tuple[bool, ...]:
 
 def replay_and_compare(story: Any, driven: bool) -> list[str]:
     """Return the fields whose timeline differs in the model, and the first invariant violation."""
-    life = KubeletReplay(story, driven)
-    life.live()
-    return [*find_differences(story, life.seen), *life.broken[:1]]
+    replay = KubeletReplay(story, driven)
+    replay.live()
+    return [*find_differences(story, replay.seen), *replay.broken[:1]]
 
 
 def unexpected_differences(story: Any, found: list[str]) -> list[str]:
     """Return the differences that the scenario's ``differs`` entry does not list as known."""
     known = story.get("differs", {}).get("in", ())
     fields = (each.rpartition("\n  recorded")[0] for each in found)
-    return [each for each, at in zip(found, fields, strict=True) if not any(map(at.count, known))]
+    return [
+        each
+        for each, heading in zip(found, fields, strict=True)
+        if not any(map(heading.count, known))
+    ]
 
 
 def first_unexpected_difference(story: Any, driven: bool) -> str:

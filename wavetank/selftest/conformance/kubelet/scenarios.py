@@ -63,45 +63,45 @@ def bundled_scenarios() -> list[Any]:
 
 def expand_scenario(name: str, definition: Any) -> Any:
     """Return a scenario, ready to be recorded. Raises :class:`BadInput` for an unknown move."""
-    story = {key: value for key, value in definition.items() if isinstance(key, str)}
-    story |= {
+    scenario = {key: value for key, value in definition.items() if isinstance(key, str)}
+    scenario |= {
         "name": name,
         "node": name if "pods" in definition else SHARED_NODE,
         "images": {},
         "moves": [],
     }
-    story["static"] = [
-        _build_pod_manifest(story, *each) for each in definition.get("static", {}).items()
+    scenario["static"] = [
+        _build_pod_manifest(scenario, *each) for each in definition.get("static", {}).items()
     ]
     for second in sorted(key for key in definition if isinstance(key, int)):
         for words, body in definition[second].items():
             match stored_command(Notation.KUBELET, words).split():
                 case [move] if words in NODE_STEPS or (move in NODE_STEPS and body is None):
-                    story["moves"].append([second, move])
+                    scenario["moves"].append([second, move])
                 case [_]:
-                    story["moves"].append(
-                        [second, "POST", "Pod", words, _build_pod_manifest(story, words, body)]
+                    scenario["moves"].append(
+                        [second, "POST", "Pod", words, _build_pod_manifest(scenario, words, body)]
                     )
                 case [method, kind, *which] if method in _HTTP_METHODS:
-                    story["moves"].append([second, method, kind, *(which or [name]), body or {}])
+                    scenario["moves"].append([second, method, kind, *(which or [name]), body or {}])
                 case [word, *_]:
                     raise BadInput(
                         f"{SCENARIO_FILE.name}: {name}: second {second}: invalid move "
                         f"{short_repr(words)}{unknown_command_hint(Notation.KUBELET, word)}"
                     )
-    return story
+    return scenario
 
 
-def _build_pod_manifest(story: Any, name: str, definition: Any) -> Any:
-    spec: Any = dict(definition or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
-    metadata = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
+def _build_pod_manifest(scenario: Any, name: str, definition: Any) -> Any:
+    spec: Any = dict(definition or {}) | {"nodeName": scenario["node"], "dnsPolicy": "Default"}
+    metadata = spec.pop("metadata", {}) | {"name": name, "namespace": scenario["name"]}
     spec.setdefault("containers", {"main": spec.pop("main", {})})
     for key in ("initContainers", "containers"):
         containers = []
-        for own, fields in spec.get(key, {}).items():
-            image = f"{story['name']}/{len(story['images'])}:1"
-            containers.append({"name": own, "image": image} | (fields or {}))
-            story["images"][image] = containers[-1].pop("does", {})
+        for container_name, fields in spec.get(key, {}).items():
+            image = f"{scenario['name']}/{len(scenario['images'])}:1"
+            containers.append({"name": container_name, "image": image} | (fields or {}))
+            scenario["images"][image] = containers[-1].pop("does", {})
         spec[key] = containers
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
@@ -109,9 +109,9 @@ def _build_pod_manifest(story: Any, name: str, definition: Any) -> Any:
 def behaviours_by_image(story: Any) -> dict[str, Behaviour]:
     """Return the behaviours by image. Raises ``TypeError`` or ``ValueError`` for an invalid one."""
     found = {}
-    for image, does in story["images"].items():
-        amounts = {key: int(does.get(key, 0) * 2**20) for key in _FIELDS_IN_MEBIBYTES}
-        found[image] = Behaviour(**does | amounts | {"ports": tuple(does.get("ports", ()))})
+    for image, settings in story["images"].items():
+        amounts = {key: int(settings.get(key, 0) * 2**20) for key in _FIELDS_IN_MEBIBYTES}
+        found[image] = Behaviour(**settings | amounts | {"ports": tuple(settings.get("ports", ()))})
     return found
 
 
@@ -123,15 +123,15 @@ def http_request_for_step(
     A move is a method, a kind (or ``Pod/status``), a name and a body. In the body, ``$VOLUME``
     stands for ``volume``, and ``$UID`` for ``uid``, the UID of the latest created object.
     """
-    method, what, name, body = move
-    kind, _, part = what.partition("/")
-    of = {"kind": kind, "apiVersion": KINDS[kind].api_version}
-    path = collection_path_of(of, NODE_LEASE_NAMESPACE if kind == "Lease" else story["name"])
+    method, resource, name, body = move
+    kind, _, subresource = resource.partition("/")
+    type_meta = {"kind": kind, "apiVersion": KINDS[kind].api_version}
+    path = collection_path_of(type_meta, NODE_LEASE_NAMESPACE if kind == "Lease" else story["name"])
     body = json.loads(json.dumps(body).replace("$VOLUME", volume).replace("$UID", uid))
     if method == "POST":
-        return method, path, of | {"metadata": {"name": name}} | body, "application/json"
+        return method, path, type_meta | {"metadata": {"name": name}} | body, "application/json"
     type = "strategic-merge-patch+json" if method == "PATCH" else "json"
-    return method, f"{path}/{name}/{part}".rstrip("/"), body, f"application/{type}"
+    return method, f"{path}/{name}/{subresource}".rstrip("/"), body, f"application/{type}"
 
 
 def compared_kinds(story: Any) -> list[str]:
@@ -146,40 +146,40 @@ def read_scenarios(path: Path) -> Iterator[Any]:
     """Yield the recorded scenarios of a file. Raises :class:`BadInput` with the file and line."""
     fields = {"name": str, "node": str, "begins": int, "seconds": int, "images": dict}
     fields |= {"static": list, "moves": list, "seen": list}
-    for number, story in read_json_lines(path, "one recorded scenario"):
+    for number, scenario in read_json_lines(path, "one recorded scenario"):
         for name, type in fields.items():
-            if not isinstance(story, dict) or not isinstance(story.get(name), type):
+            if not isinstance(scenario, dict) or not isinstance(scenario.get(name), type):
                 raise BadInput(
                     f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
                 )
         try:
-            behaviours_by_image(story)
+            behaviours_by_image(scenario)
         except (AttributeError, TypeError, ValueError) as error:
             raise BadInput(f"{path}:{number}: images: {error}") from None
-        if not all(map(_is_valid_step, story["moves"])):
+        if not all(map(_is_valid_move, scenario["moves"])):
             raise BadInput(
                 f"{path}:{number}: moves: expected entries of the form [second, method, kind, "
                 "name, body]"
             )
-        if not all(map(_is_valid_observation, story["seen"])):
+        if not all(map(_is_valid_observation, scenario["seen"])):
             raise BadInput(
                 f"{path}:{number}: seen: expected entries of the form [second, name, object or "
                 "null]"
             )
-        yield story
+        yield scenario
 
 
-def _is_valid_step(move: Any) -> bool:
+def _is_valid_move(move: Any) -> bool:
     match move:
-        case [int(), str(), str(what), str(), {}]:
-            return what.partition("/")[0] in KINDS
-        case [int(), what]:
-            return what in NODE_STEPS
+        case [int(), str(), str(resource), str(), {}]:
+            return resource.partition("/")[0] in KINDS
+        case [int(), resource]:
+            return resource in NODE_STEPS
     return False
 
 
-def _is_valid_observation(seen: Any) -> bool:
-    match seen:
+def _is_valid_observation(observation: Any) -> bool:
+    match observation:
         case [
             int() | float(),
             str(),

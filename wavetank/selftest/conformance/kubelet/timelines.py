@@ -28,26 +28,26 @@ floats.
 _NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
 
 
-def _compared_fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
+def _compared_fields(subject: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     """Yield the compared fields of a pod, a node, a lease or a running container."""
 
-    def second(time: str | None) -> float | None:
+    def seconds_since_start(time: str | None) -> float | None:
         return datetime.fromisoformat(time).timestamp() - begins if time else None
 
     yield "exists", True
-    if what.startswith(("Container", "Lease")):
+    if subject.startswith(("Container", "Lease")):
         yield from ((key, values or None) for key, values in obj.items())
         return
     metadata, status = obj["metadata"], obj["status"]
     conditions = {each["type"]: each for each in status.get("conditions", ())}
-    if what.startswith("Node"):
+    if subject.startswith("Node"):
         yield (
             "is",
             [name for name in _NODE_CONDITIONS if conditions.get(name, {}).get("status") == "True"],
         )
         yield "volumesInUse", [each.rpartition("/")[2] for each in status.get("volumesInUse", ())]
         return
-    yield "created", second(metadata["creationTimestamp"])
+    yield "created", seconds_since_start(metadata["creationTimestamp"])
     yield "grace period", metadata.get("deletionGracePeriodSeconds")
     yield "owners", [each["kind"] for each in metadata.get("ownerReferences", ())] or None
     yield "phase", f"{status['phase']} {status.get('reason', '')}".strip()
@@ -55,13 +55,13 @@ def _compared_fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, An
     yield "has an address", "podIP" in status or has_ended
     yield "message", status.get("message", "").partition(":")[0] or None
     yield "duplicate conditions", len(status.get("conditions", ())) - len(conditions) or None
-    yield "startTime", second(status.get("startTime"))
+    yield "startTime", seconds_since_start(status.get("startTime"))
     for name, each in conditions.items():
         yield name, f"{each['status']} {each.get('reason', '')}".strip()
     if conditions.get("Ready", {}).get("status") == "True":
-        yield "Ready since", second(conditions["Ready"].get("lastTransitionTime"))
+        yield "Ready since", seconds_since_start(conditions["Ready"].get("lastTransitionTime"))
     elif status.get("reason") == "DeadlineExceeded":
-        yield "unready since", second(conditions["Ready"].get("lastTransitionTime"))
+        yield "unready since", seconds_since_start(conditions["Ready"].get("lastTransitionTime"))
     for each in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         for key in ("ready", "started", "restartCount"):
             yield f"{each['name']}.{key}", each.get(key)
@@ -69,7 +69,7 @@ def _compared_fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, An
             yield f"{each['name']}.{key}", _format_state(state, details)
             if details.get("reason") != "Unknown":  # its times are only the runtime's estimate
                 since = details.get("finishedAt") or details.get("startedAt")
-                yield f"{each['name']}.{key} since", second(since)
+                yield f"{each['name']}.{key} since", seconds_since_start(since)
 
 
 def _container_states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
@@ -79,11 +79,11 @@ def _container_states(container: Any, has_ended: bool) -> Iterator[tuple[str, st
     The last state of a terminated container is omitted, because it is garbage-collected at an
     unknown time.
     """
-    both = {key: container.get(key, {}) for key in ("state", "lastState")}
-    if both["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff" and not has_ended:
-        both["state"] = both["lastState"]
-    for key in ("state",) if "terminated" in both["state"] else both:
-        yield from ((key, state, said) for state, said in both[key].items())
+    states = {key: container.get(key, {}) for key in ("state", "lastState")}
+    if states["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff" and not has_ended:
+        states["state"] = states["lastState"]
+    for key in ("state",) if "terminated" in states["state"] else states:
+        yield from ((key, state, details) for state, details in states[key].items())
 
 
 def _format_state(state: str, details: Any) -> str:
@@ -100,16 +100,16 @@ def build_timelines(seen: Iterable[Any], begins: int) -> dict[tuple[str, str], T
     """Return the timelines by (object, field), from (second, name, object or None) in time
     order.
     """
-    courses: dict[tuple[str, str], Timeline] = {}
+    timelines: dict[tuple[str, str], Timeline] = {}
     last: dict[str, dict[str, Any]] = {}
-    for second, what, obj in seen:
-        before = last.get(what, {})
-        now = last[what] = {} if obj is None else dict(_compared_fields(what, obj, begins))
+    for second, subject, obj in seen:
+        before = last.get(subject, {})
+        now = last[subject] = {} if obj is None else dict(_compared_fields(subject, obj, begins))
         for name in before | now:
             if before.get(name) != now.get(name):
-                course = courses.setdefault((what, name), [(0, None)])
-                course.append((max(second, 0), now.get(name)))
-    return courses
+                timeline = timelines.setdefault((subject, name), [(0, None)])
+                timeline.append((max(second, 0), now.get(name)))
+    return timelines
 
 
 def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
@@ -117,11 +117,13 @@ def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
     real, model = (build_timelines(each, story["begins"]) for each in (story["seen"], ours))
     for key in real | model:
         pod = key[0].split()[-1].partition("/")[0]
-        turns = [when for when, what, _ in story["seen"] if what.startswith(f"Container {pod}/")]
+        container_changes = [
+            when for when, subject, _ in story["seen"] if subject.startswith(f"Container {pod}/")
+        ]
         one, other = (each.get(key, [(0, None)]) for each in (real, model))
         if not (
-            _timeline_is_covered_by(one, other, story, turns)
-            and _timeline_is_covered_by(other, one, story, turns)
+            _timeline_is_covered_by(one, other, story, container_changes)
+            and _timeline_is_covered_by(other, one, story, container_changes)
         ):
             yield (
                 f"{key[0]}: {key[1]}\n  recorded {_format_timeline(one)}\n "
@@ -129,20 +131,25 @@ def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
             )
 
 
-def _timeline_intervals(course: Timeline, end: int) -> Iterator[tuple[float, float, Any]]:
-    for (since, value), (until, _) in zip(course, [*course[1:], (end, None)], strict=True):
+def _timeline_intervals(timeline: Timeline, end: int) -> Iterator[tuple[float, float, Any]]:
+    for (since, value), (until, _) in zip(timeline, [*timeline[1:], (end, None)], strict=True):
         yield since, until, value
 
 
 def _timeline_is_covered_by(
-    one: Timeline, other: Timeline, story: Any, container_changes: list[float]
+    one: Timeline, other: Timeline, scenario: Any, container_changes: list[float]
 ) -> bool:
     """Return whether ``other`` has each lasting value of ``one`` at its start, middle and end."""
-    end, moment = story["seconds"], max(TRANSIENT_SECONDS, story.get("slack", 0) / 2)
+    end, transient_seconds = (
+        scenario["seconds"],
+        max(TRANSIENT_SECONDS, scenario.get("slack", 0) / 2),
+    )
     for since, until, value in _timeline_intervals(one, end):
-        for when in (since, (since + until) / 2, until) if until - since > moment else ():
-            slack = story.get("slack", TOLERANCE_SECONDS)
-            slack += story.get("drift", DRIFT_SECONDS) * sum(
+        for when in (
+            (since, (since + until) / 2, until) if until - since > transient_seconds else ()
+        ):
+            slack = scenario.get("slack", TOLERANCE_SECONDS)
+            slack += scenario.get("drift", DRIFT_SECONDS) * sum(
                 each <= when + TOLERANCE_SECONDS for each in container_changes
             )
             if since + slack < end and not any(
@@ -160,5 +167,5 @@ def _is_within_tolerance(one: Any, other: Any, slack: float) -> bool:
     return bool(one == other)
 
 
-def _format_timeline(course: Timeline) -> str:
-    return ", ".join(f"{when:.0f}s {value}" for when, value in course[1:]) or "never"
+def _format_timeline(timeline: Timeline) -> str:
+    return ", ".join(f"{when:.0f}s {value}" for when, value in timeline[1:]) or "never"

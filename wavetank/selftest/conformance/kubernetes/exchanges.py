@@ -86,28 +86,30 @@ def _read_session(path: Path) -> tuple[Exchange, ...]:
             "session recorded by `wavetank serve`, or recorded requests"
         )
     model = model_named(trace.model)
-    found: list[Exchange | None] = []
+    exchanges: list[Exchange | None] = []
     watches: dict[str, int] = {}
     with put_back(None if trace.defect is None else defect_named(trace.defect)):
         state = model.start(trace.config)
         for action in trace.actions:
             transition = model.step(state, action)
             state = transition.state
-            for seen in transition.observed:
-                match seen:
+            for observation in transition.observed:
+                match observation:
                     case Responded(request, response):
                         body = None if is_watch(request) else thaw(response.body)
-                        found.append(exchange_from_http(request, response.code, body))
+                        exchanges.append(exchange_from_http(request, response.code, body))
                     case WatchOpened(watch) if isinstance(action, Call):
-                        watches[watch] = len(found)
-                        found.append(exchange_from_http(action.request, 200, None))
+                        watches[watch] = len(exchanges)
+                        exchanges.append(exchange_from_http(action.request, 200, None))
                     case WatchEventsDelivered(watch, events):
-                        place = watches[watch]
-                        known = found[place]
+                        index = watches[watch]
+                        known = exchanges[index]
                         if known is not None:
-                            more = ({"type": e.type, "object": thaw(e.object)} for e in events)
-                            found[place] = evolve(known, events=(*known.events, *more))
-    return tuple(exchange for exchange in found if exchange is not None)
+                            new_events = (
+                                {"type": e.type, "object": thaw(e.object)} for e in events
+                            )
+                            exchanges[index] = evolve(known, events=(*known.events, *new_events))
+    return tuple(exchange for exchange in exchanges if exchange is not None)
 
 
 def exchange_from_http(request: HttpRequest, code: int, answer: Any) -> Exchange | None:

@@ -83,14 +83,14 @@ def _decode_event(data: dict[str, Any]) -> WatchEvent:
 @contextmanager
 def serve_api_server(release: Release = CURRENT_RELEASE) -> Iterator[HttpApiServerClient]:
     """Serve an API server over HTTP, in a cluster without nodes or controllers."""
-    alone = KubeConfig(
+    config = KubeConfig(
         objects=(),
         nodes=(),
         controllers=(CLIENTS_PROCESS,),
         watch_window=WATCH_CACHE_CAPACITY,
         release=release.name,
     )
-    with serving(config=with_namespaces(alone), time="manual", as_is=True) as cluster:
+    with serving(config=with_namespaces(config), time="manual", as_is=True) as cluster:
         server = HttpApiServerClient(cluster)
         try:
             yield server

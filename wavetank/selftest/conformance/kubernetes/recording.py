@@ -105,7 +105,7 @@ def parse_sequence(data: Any, at: str = "", number: int = 1) -> RequestSequence:
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
     steps = tuple(
-        _parse_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"])
+        _parse_step(step, f"{at}: steps[{index}]") for index, step in enumerate(data["steps"])
     )
     name, release = str(data.get("id", number)), str(data.get("release", ""))
     parse_admission_plugins(plugin_changes := str(data.get("plugins", "")), at)
@@ -116,26 +116,26 @@ def parse_admission_plugins(said: str, at: str = "") -> tuple[str, ...]:
     """Return the enabled admission plugins for ``+ServiceAccount -Priority``. Raises
     :class:`BadInput`.
     """
-    on = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
+    enabled = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
     try:
-        return plugins(on, [word[1:] for word in said.split() if word[0] == "-"])
+        return plugins(enabled, [word[1:] for word in said.split() if word[0] == "-"])
     except ValueError as error:
         raise BadInput(f"{at}: {error}") from None
 
 
-def _parse_step(data: Any, at: str) -> RecordedRequest:
+def _parse_step(data: Any, location: str) -> RecordedRequest:
     request = data.get("request") if isinstance(data, dict) else None
     response = data.get("response") if isinstance(data, dict) else None
     if not isinstance(request, dict) or not isinstance(response, dict):
-        raise BadInput(f"{at}: expected an object with request and response")
+        raise BadInput(f"{location}: expected an object with request and response")
     method, path, code = request.get("method"), request.get("path"), response.get("code")
     if not isinstance(method, str) or not isinstance(path, str) or not isinstance(code, int):
         found = short_repr([method, path, code])
-        raise BadInput(f"{at}: expected a method, a path and a code, found {found}")
+        raise BadInput(f"{location}: expected a method, a path and a code, found {found}")
     params = request.get("params") or {}
     events = response.get("events") or []
     if not isinstance(params, dict) or not isinstance(events, list):
-        raise BadInput(f"{at}: expected params as an object, and events as a list")
+        raise BadInput(f"{location}: expected params as an object, and events as a list")
     return RecordedRequest(
         method,
         path,

@@ -115,16 +115,16 @@ def replay_sequence(
         parse_admission_plugins(sequence.plugins), WEBHOOKS, rules=load_cel_evaluator()
     )
     model = StandaloneApiServer(release, _SERVER_TIME, admission=admission)
-    outcomes, others = _replay_steps(sequence, model, None), None
+    outcomes, foreign_write_at = _replay_steps(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
         # A real server occasionally renews an object of its own. Try whether that explains it.
         for number in range(first.number - 1, 0, -1):
             tried = _replay_steps(sequence, StandaloneApiServer(release), number)
             if all(each.agrees for each in tried):
-                outcomes, others = tried, number
+                outcomes, foreign_write_at = tried, number
                 break
-    return outcomes if server is None else _replay_steps(sequence, server, others)
+    return outcomes if server is None else _replay_steps(sequence, server, foreign_write_at)
 
 
 _SERVER_TIME = 1_800_000_000
@@ -140,13 +140,14 @@ _OTHER_CLIENT_WRITE = HttpRequest(
 def _replay_steps(
     sequence: RequestSequence, server: ReplayTarget, foreign_write_at: int | None
 ) -> tuple[RequestResult, ...]:
-    """Replay the sequence. Another client writes once before step ``others``, unless that is
-    None.
+    """Replay the sequence and return the result of each compared request.
+
+    Another client writes once before step ``foreign_write_at``, unless that is None.
     """
-    names = ServerValueMapping(is_strict=sequence.release not in ("", V1_20.name))
+    mapping = ServerValueMapping(is_strict=sequence.release not in ("", V1_20.name))
     is_managed = any("managedFields" in str(step.answer) for step in sequence.steps[:1])
     if is_managed:
-        names.left_out = ("selfLink",)
+        mapping.left_out = ("selfLink",)
     for address in () if sequence.release else _preallocated_cluster_ips(sequence):
         _allocate_cluster_ip(server, address)
     outcomes, watches, held, client = [], [], [], None
@@ -154,7 +155,7 @@ def _replay_steps(
         if number == foreign_write_at:
             server.answer(_OTHER_CLIENT_WRITE)
         if step.method == OTHER_WRITERS_STEP:
-            _advance_to_revision(server, _other_writers_revision(step, names))
+            _advance_to_revision(server, _other_writers_revision(step, mapping))
             continue
         if step.method == COMPACT:
             server.forget()
@@ -166,7 +167,7 @@ def _replay_steps(
             later = pairwise(sequence.steps[number:])
             for each in [after for before, after in later if before.method == RELEASE][:1]:
                 held.append(
-                    _require_in_process(server).hold(_build_http_request(each, names), step.path)
+                    _require_in_process(server).hold(_build_http_request(each, mapping), step.path)
                 )
         if step.method in (LAG, FOLLOW):
             _require_in_process(server).lags = step.method == LAG
@@ -175,15 +176,15 @@ def _replay_steps(
             client = TypedClient(server)
         if step.method in (HOLD, RELEASE, LAG, FOLLOW, TYPED):
             continue
-        request = _build_http_request(step, names)
+        request = _build_http_request(step, mapping)
         if step.method == OPEN_WATCH_STEP:
             watches.append((number + 1, step, _require_in_process(server).open(request)))
             continue
         if is_watch(request):
-            expected, actual = _recorded_and_model_events(step, server.watch(request), names)
+            expected, actual = _recorded_and_model_events(step, server.watch(request), mapping)
             if client:
-                expected["typed"], heard = client.heard(request, step)
-                actual["typed"] = names.to_recorded(heard)
+                expected["typed"], typed_events = client.heard(request, step)
+                actual["typed"] = mapping.to_recorded(typed_events)
         else:
             is_held = held and sequence.steps[number - 1].method == RELEASE
             typed = client.gists(request, step) if client and not is_held else None
@@ -191,20 +192,20 @@ def _replay_steps(
                 _require_in_process(server).finish(held.pop())
                 if is_held
                 else _get_model_response(
-                    server, request, sequence.steps[number + 1 : number + 2], names
+                    server, request, sequence.steps[number + 1 : number + 2], mapping
                 )
             )
             if not number:
-                names.base = server.revision
-            names.learn(
+                mapping.base = server.revision
+            mapping.learn(
                 step.answer, thaw(response.body), is_generated='"generateName"' in request.body
             )
-            actual = _normalise_response(response, names)
+            actual = _normalise_response(response, mapping)
             expected = {"code": step.code, "body": _comparable_body(step.answer)}
             if step.answer is None:  # the recorded body was not JSON
                 actual["body"] = None
             if typed is not None:
-                expected["typed"], actual["typed"] = typed[0], names.to_recorded(typed[1])
+                expected["typed"], actual["typed"] = typed[0], mapping.to_recorded(typed[1])
             if step.verbatim:
                 expected["message"] = (step.answer or {}).get("message")
                 actual["message"] = (response.body or {}).get("message")
@@ -224,20 +225,23 @@ def _replay_steps(
         verb, kind = verb_and_kind(step.method, step.path)
         if not step.differs:
             outcomes.append(RequestResult(sequence.name, number + 1, verb, kind, expected, actual))
-    for number, step, seen in watches:
+    for number, step, events_or_error in watches:
         if not step.differs:
-            called = verb_and_kind("WATCH", step.path)
+            verb_kind = verb_and_kind("WATCH", step.path)
             outcomes.append(
                 RequestResult(
-                    sequence.name, number, *called, *_recorded_and_model_events(step, seen, names)
+                    sequence.name,
+                    number,
+                    *verb_kind,
+                    *_recorded_and_model_events(step, events_or_error, mapping),
                 )
             )
     return tuple(outcomes)
 
 
-def _other_writers_revision(others: RecordedRequest, names: ServerValueMapping) -> int:
+def _other_writers_revision(step: RecordedRequest, mapping: ServerValueMapping) -> int:
     """Return the model's revision up to which the real server's controllers have written."""
-    until = _translate_query_params(others, names).get("resourceVersion", "")
+    until = _translate_query_params(step, mapping).get("resourceVersion", "")
     return int(until) if until.isdecimal() else 0
 
 
@@ -250,19 +254,21 @@ def _get_model_response(
     server: ReplayTarget,
     request: HttpRequest,
     following: Iterable[RecordedRequest],
-    names: ServerValueMapping,
+    mapping: ServerValueMapping,
 ) -> HttpResponse:
     """Return the response to a request, with the real server's unmodelled writes in their place.
 
     Between storing a CustomResourceDefinition and establishing it, a real server accepts its names
     and registers an APIService for each version. The model makes neither write.
     """
-    defines = request.method == "POST" and request.path.endswith("/customresourcedefinitions")
-    others = next((each for each in following if each.method == OTHER_WRITERS_STEP), None)
-    if not defines or others is None or not isinstance(server, StandaloneApiServer):
+    creates_crd = request.method == "POST" and request.path.endswith("/customresourcedefinitions")
+    other_writers_step = next(
+        (each for each in following if each.method == OTHER_WRITERS_STEP), None
+    )
+    if not creates_crd or other_writers_step is None or not isinstance(server, StandaloneApiServer):
         return server.answer(request)
     establishing = server.hold(request, "customresourcedefinitions", after=1)
-    _advance_to_revision(server, _other_writers_revision(others, names) - 1)
+    _advance_to_revision(server, _other_writers_revision(other_writers_step, mapping) - 1)
     return server.finish(establishing)
 
 
@@ -276,26 +282,30 @@ def _require_in_process(server: ReplayTarget) -> StandaloneApiServer:
     return server
 
 
-def _build_http_request(step: RecordedRequest, names: ServerValueMapping) -> HttpRequest:
+def _build_http_request(step: RecordedRequest, mapping: ServerValueMapping) -> HttpRequest:
     watches = step.method in ("WATCH", OPEN_WATCH_STEP)
     return HttpRequest(
         "GET" if watches else step.method,
         step.path,
-        urlencode(_translate_query_params(step, names) | ({"watch": "true"} if watches else {})),
+        urlencode(_translate_query_params(step, mapping) | ({"watch": "true"} if watches else {})),
         step.content_type,
-        body=serialize_request_body(names.to_ours(step.body)),
+        body=serialize_request_body(mapping.to_ours(step.body)),
     )
 
 
 def _recorded_and_model_events(
-    step: RecordedRequest, seen: HttpResponse | Iterable[WatchEvent], names: ServerValueMapping
+    step: RecordedRequest,
+    events_or_error: HttpResponse | Iterable[WatchEvent],
+    mapping: ServerValueMapping,
 ) -> tuple[Any, Any]:
     """Return the events that a watch received in the recording, and in the model."""
     is_open = step.method == OPEN_WATCH_STEP
-    if isinstance(seen, HttpResponse):
-        actual: Any = _normalise_response(seen, names)
+    if isinstance(events_or_error, HttpResponse):
+        actual: Any = _normalise_response(events_or_error, mapping)
     else:
-        events = names.to_recorded([{"type": e.type, "object": thaw(e.object)} for e in seen])
+        events = mapping.to_recorded(
+            [{"type": e.type, "object": thaw(e.object)} for e in events_or_error]
+        )
         actual = {
             "code": 200,
             "events": [as_recorded_event(each, whole=is_open) for each in events],
@@ -311,15 +321,18 @@ def _recorded_and_model_events(
     return expected, actual
 
 
-def _translate_query_params(step: RecordedRequest, names: ServerValueMapping) -> dict[str, str]:
+def _translate_query_params(step: RecordedRequest, mapping: ServerValueMapping) -> dict[str, str]:
     """Return the query with the model's names and versions. resourceVersion 0 is not shifted."""
     is_zero = step.params.get("resourceVersion") == "0"
-    params: dict[str, str] = names.to_ours(step.params)
+    params: dict[str, str] = mapping.to_ours(step.params)
     return params | ({"resourceVersion": "0"} if is_zero else {})
 
 
-def _normalise_response(response: HttpResponse, names: ServerValueMapping) -> dict[str, Any]:
-    return {"code": response.code, "body": _comparable_body(names.to_recorded(thaw(response.body)))}
+def _normalise_response(response: HttpResponse, mapping: ServerValueMapping) -> dict[str, Any]:
+    return {
+        "code": response.code,
+        "body": _comparable_body(mapping.to_recorded(thaw(response.body))),
+    }
 
 
 def _sort_managed_fields(value: Any, key: str = "") -> Any:
@@ -389,20 +402,20 @@ def verb_and_kind(method: str, path: str) -> tuple[str, str]:
     if len(parts) > 2 and parts[0] == "namespaces":
         parts = parts[2:]
     kind = "/".join([parts[0], *parts[2:3]]) if parts else path
-    is_one = len(parts) > 1
-    words = {
+    has_name = len(parts) > 1
+    verbs = {
         "POST": "create",
         "PUT": "update",
         "PATCH": "patch",
         "WATCH": "watch",
         OPEN_WATCH_STEP: "watch",
     }
-    words |= (
+    verbs |= (
         {"GET": "get", "DELETE": "delete"}
-        if is_one
+        if has_name
         else {"GET": "list", "DELETE": "deletecollection"}
     )
-    return words.get(method, method.lower()), kind
+    return verbs.get(method, method.lower()), kind
 
 
 def _preallocated_cluster_ips(sequence: RequestSequence) -> tuple[str, ...]:

@@ -76,6 +76,8 @@ class ServerValueMapping:
         )
 
     def _pair_generated(self, recorded: str, ours: str) -> None:
+        # A real server appends five random characters to ``generateName``; the model appends a
+        # number.
         if len(recorded) > 5 and re.fullmatch(re.escape(recorded[:-5]) + r"x?\d+", ours):
             self._pair(recorded, ours)
 
@@ -112,13 +114,13 @@ class ServerValueMapping:
         return TIME_PLACEHOLDER if TIMESTAMP_PATTERN.match(value) else names.get(value, value)
 
 
-def _allocation_band(given: Any) -> str:
+def _allocation_band(port_or_address: Any) -> str:
     """Return the allocation band of a node port or an address (KEP-3070, KEP-3668), or ""."""
-    if isinstance(given, int):
-        return "upper" if 30086 <= given <= 32767 else ""
-    if found := re.fullmatch(r"10\.0\.0\.(\d+)", str(given)):
+    if isinstance(port_or_address, int):
+        return "upper" if 30086 <= port_or_address <= 32767 else ""
+    if found := re.fullmatch(r"10\.0\.0\.(\d+)", str(port_or_address)):
         return "upper" if 17 <= int(found[1]) <= 254 else "lower" * (2 <= int(found[1]) <= 16)
-    return "IPv6" if re.fullmatch(r"fd00:10:96::\w{3,4}", str(given)) else ""
+    return "IPv6" if re.fullmatch(r"fd00:10:96::\w{3,4}", str(port_or_address)) else ""
 
 
 def is_numeric_version(version: str) -> bool:

@@ -91,10 +91,10 @@ class StandaloneApiServer:
                 ApiServer("", self.cache), self.store, WATCH_CACHE_CAPACITY
             )
             self.cache = followed.cache
-        for place, (watch, received) in enumerate(self._open):
-            further, events = next_events(watch, self.cache)
+        for index, (watch, received) in enumerate(self._open):
+            advanced_watch, events = next_events(watch, self.cache)
             received.extend(events)
-            self._open[place] = further, received
+            self._open[index] = advanced_watch, received
 
     def open(self, request: HttpRequest) -> HttpResponse | list[WatchEvent]:
         """Open a watch. Return a list to which its events are appended, or the error response."""

@@ -72,8 +72,8 @@ def _is_revision_compacted(exchange: Exchange) -> bool:
     """Return whether the requested revision was compacted: 410 as the response or as a watch's
     error event.
     """
-    last = [event.get("object") for event in exchange.events if event.get("type") == "ERROR"]
-    return exchange.code == 410 or any(isinstance(o, dict) and o.get("code") == 410 for o in last)
+    errors = [event.get("object") for event in exchange.events if event.get("type") == "ERROR"]
+    return exchange.code == 410 or any(isinstance(o, dict) and o.get("code") == 410 for o in errors)
 
 
 def _classify_resource_version(exchange: Exchange) -> Iterator[str]:
@@ -96,23 +96,23 @@ def _classify_version_match(exchange: Exchange) -> Iterator[str]:
 
 
 def _classify_pagination(exchange: Exchange) -> Iterator[str]:
-    token, more = (
+    token, has_more = (
         exchange.query.get("continue"),
         bool(_metadata_of(exchange.answer).get("continue")),
     )
     if token and exchange.code != 200:
         yield "token compacted" if exchange.code == 410 else "token refused"
     elif token:
-        yield "one between" if more else "the last"
+        yield "one between" if has_more else "the last"
     elif exchange.query.get("limit", "0") == "0":
         yield "not asked for"
     elif exchange.code == 200:
-        yield "the first of several" if more else "all on one"
+        yield "the first of several" if has_more else "all on one"
 
 
 def _classify_selectors(exchange: Exchange) -> Iterator[str]:
-    words = {"labelSelector": "labels", "fieldSelector": "fields"}
-    selectors = [word for key, word in words.items() if exchange.query.get(key)]
+    labels_by_param = {"labelSelector": "labels", "fieldSelector": "fields"}
+    selectors = [word for key, word in labels_by_param.items() if exchange.query.get(key)]
     yield "refused" if selectors and exchange.code == 400 else " and ".join(selectors) or "none"
 
 
@@ -158,9 +158,11 @@ def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
     elif exchange.verb == "delete":
         yield "marked" if _metadata_of(answer).get("deletionTimestamp") else "removed"
     else:
-        was = _metadata_of(exchange.body).get("resourceVersion")
+        sent_version = _metadata_of(exchange.body).get("resourceVersion")
         yield (
-            "unchanged" if was and was == _metadata_of(answer).get("resourceVersion") else "changed"
+            "unchanged"
+            if sent_version and sent_version == _metadata_of(answer).get("resourceVersion")
+            else "changed"
         )
 
 
@@ -179,13 +181,13 @@ def _classify_preconditions(exchange: Exchange) -> Iterator[str]:
     """Yield which preconditions the write had, and whether they were met."""
     wanted = _preconditions_of(exchange)
     present = [key for key in ("uid", "resourceVersion") if wanted.get(key)]
-    words = " and ".join(present)
+    names = " and ".join(present)
     if not present:
         yield "none"
     elif exchange.code < 300:
-        yield f"{words} met"
+        yield f"{names} met"
     elif exchange.code == 409:
-        yield f"{words} failed"
+        yield f"{names} failed"
 
 
 def _classify_name_generation(exchange: Exchange) -> Iterator[str]:

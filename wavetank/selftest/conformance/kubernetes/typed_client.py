@@ -132,10 +132,10 @@ class TypedClient:
 
     def _route(self, request: HttpRequest) -> Route | None:
         server = self.server
-        finding = HandlerProgress(
+        progress = HandlerProgress(
             start_program(_resolve_route, request.path, server.release), server.mint
         )
-        route: Route | None = run_to_completion(server.store, server.cache, finding)[2]
+        route: Route | None = run_to_completion(server.store, server.cache, progress)[2]
         return route
 
 
@@ -151,7 +151,7 @@ def _read_watch_cache(
     The changes are read in three ways: one by one, all at once, and by their count.
     """
 
-    def of_route(changes: Iterable[WatchCacheEvent]) -> list[Any]:
+    def summarise_matching(changes: Iterable[WatchCacheEvent]) -> list[Any]:
         named = ((*split_stream_key(stream, each.key), each) for each in changes)
         return [
             _summarise_event(each.deleted, key.removeprefix(route.key), each.resource_version)
@@ -160,9 +160,10 @@ def _read_watch_cache(
         ]
 
     if since is None:
-        there = cache.list(stream).items()
-        yield of_route(
-            WatchCacheEvent(False, key, each.obj, each.resource_version) for key, each in there
+        current_objects = cache.list(stream).items()
+        yield summarise_matching(
+            WatchCacheEvent(False, key, each.obj, each.resource_version)
+            for key, each in current_objects
         )
         return
     position, received = int(since), []
@@ -170,12 +171,12 @@ def _read_watch_cache(
         received.append(change)
         position = change.resource_version
     if cache.is_too_old(stream, int(since)):
-        yield [*of_route(received), "ERROR"]
+        yield [*summarise_matching(received), "ERROR"]
         return
-    yield of_route(received)
-    yield of_route(cache.pending(stream, int(since)))
+    yield summarise_matching(received)
+    yield summarise_matching(cache.pending(stream, int(since)))
     count = cache.behind(stream, int(since))
-    yield of_route(received) if count == len(received) else [f"{count} changes"]
+    yield summarise_matching(received) if count == len(received) else [f"{count} changes"]
 
 
 @program

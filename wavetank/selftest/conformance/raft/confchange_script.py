@@ -21,7 +21,10 @@ INFLIGHT_LIMITS = (10, None)
 
 
 class ConfChangeInterpreter:
-    """The configuration that results from the commands of one script."""
+    """The configuration that results from the commands of one script.
+
+    ``roster`` is the current configuration, with each member's progress.
+    """
 
     def __init__(self) -> None:
         self.roster = ConfigAndProgress(Configuration(), FrozenMap())
@@ -32,7 +35,7 @@ class ConfChangeInterpreter:
         fails.
         """
         try:
-            changed = self._changed(block, parse_conf_changes(block.input))
+            changed = self._apply_command(block, parse_conf_changes(block.input))
         except ParseError as error:
             return f"{error}\n"
         finally:
@@ -47,7 +50,7 @@ class ConfChangeInterpreter:
             lines.append(f"{node}: {progress.sentence(*INFLIGHT_LIMITS)}")
         return "".join(f"{line}\n" for line in lines)
 
-    def _changed(
+    def _apply_command(
         self, block: ScriptBlock, changes: tuple[ConfChangeSingle, ...]
     ) -> ConfigAndProgress | ConfChangeRejected | None:
         """Return the new configuration, or the rejection, or None for an unknown command."""

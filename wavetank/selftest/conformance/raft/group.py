@@ -83,9 +83,9 @@ class RaftGroup:
         """Print each node's own view of its role, term and leader."""
         for machine in self.machines:
             node = machine.node
-            votes = "Voter" if node.id in node.configuration.all_voters() else "Non-Voter"
+            voter_status = "Voter" if node.id in node.configuration.all_voters() else "Non-Voter"
             self.output.line(
-                f"{node.id}: {role_display_name(node.role)} ({votes}) "
+                f"{node.id}: {role_display_name(node.role)} ({voter_status}) "
                 f"Term:{node.term} Lead:{node.leader}"
             )
 
@@ -112,13 +112,13 @@ class RaftGroup:
     ) -> int:
         """Deliver or drop the messages in flight to a node, and return their number."""
         taken: list[Message] = []
-        left: list[Message] = []
+        remaining: list[Message] = []
         for message in self.messages:
             matches = message.target == target and kind in (None, message.type)
-            (taken if matches and not (drop and _is_local_message(message)) else left).append(
+            (taken if matches and not (drop and _is_local_message(message)) else remaining).append(
                 message
             )
-        self.messages = left
+        self.messages = remaining
         for message in taken:
             self.output.line(f"{'dropped: ' if drop else ''}{describe_message(message)}")
             if not drop:
@@ -156,7 +156,7 @@ class RaftGroup:
             self.output.write("no append work to perform")
             return
         work = machine.append_work.pop(0)
-        self._begin(work)
+        self._print_work_item(work)
         hard = HardState(work.term, work.vote, work.commit)
         machine.store(None if hard == HardState() else hard, work.entries, work.snapshot)
         self._respond(work)
@@ -168,11 +168,11 @@ class RaftGroup:
             self.output.write("no apply work to perform")
             return
         work = machine.apply_work.pop(0)
-        self._begin(work)
+        self._print_work_item(work)
         self._apply(number, work.entries)
         self._respond(work)
 
-    def _begin(self, work: Message) -> None:
+    def _print_work_item(self, work: Message) -> None:
         self.output.line("Processing:")
         self.output.line(describe_message(evolve(work, responses=())))
 
@@ -190,23 +190,25 @@ class RaftGroup:
             if len(numbers) == 1:
                 act(number)
             else:
-                self._headed(number, doing, act)
+                self._run_with_heading(number, doing, act)
 
-    def _headed(self, number: MemberId, doing: str, act: Callable[[MemberId], object]) -> None:
-        self.output.line(f"> {number} {doing}")
+    def _run_with_heading(
+        self, number: MemberId, heading: str, operation: Callable[[MemberId], object]
+    ) -> None:
+        self.output.line(f"> {number} {heading}")
         with self.output.indented():
-            act(number)
+            operation(number)
 
     def stabilize(self, numbers: Sequence[MemberId]) -> None:
         """Let these nodes handle their Readys and receive their messages until no work is left."""
         for number in numbers:
             self.machine(number)
         for _ in range(MAX_STABILIZE_ROUNDS):
-            if not self._round(numbers):
+            if not self._stabilize_round(numbers):
                 return
         raise AssertionError(f"the nodes do not stabilize within {MAX_STABILIZE_ROUNDS:,} rounds")
 
-    def _round(self, numbers: Sequence[MemberId]) -> bool:
+    def _stabilize_round(self, numbers: Sequence[MemberId]) -> bool:
         """Do all current work of each node, one kind of work at a time. Return whether there was
         any.
         """
@@ -214,19 +216,19 @@ class RaftGroup:
         for number in numbers:
             if has_ready(self.machine(number).raw):
                 busy = True
-                self._headed(number, "handling Ready", self.process_ready)
+                self._run_with_heading(number, "handling Ready", self.process_ready)
         for number in numbers:
             if any(message.target == number for message in self.messages):
                 busy = True
-                self._headed(number, "receiving messages", self.deliver)
+                self._run_with_heading(number, "receiving messages", self.deliver)
         for number in numbers:
             if self.machine(number).append_work:
                 busy = True
-                self._headed(number, "processing append thread", self._drain_append)
+                self._run_with_heading(number, "processing append thread", self._drain_append)
         for number in numbers:
             if self.machine(number).apply_work:
                 busy = True
-                self._headed(number, "processing apply thread", self._drain_apply)
+                self._run_with_heading(number, "processing apply thread", self._drain_apply)
         return busy
 
     def _drain_append(self, number: MemberId) -> None:

@@ -88,13 +88,11 @@ class InteractionEnv:
     # -- nodes and their clocks ---------------------------------------------------------------
 
     def do_add_nodes(self, block: ScriptBlock) -> None:
-        number = block.first()
+        count = block.first()
         options = parse_node_options(block)
-        for _ in range(number):
-            following = len(self.group.machines) + 1
-            self.group.add(
-                ScriptedNode.start(MemberId(following), options.config, options.snapshot)
-            )
+        for _ in range(count):
+            next_id = len(self.group.machines) + 1
+            self.group.add(ScriptedNode.start(MemberId(next_id), options.config, options.snapshot))
 
     def do_tick_election(self, block: ScriptBlock) -> None:
         number = block.first()
@@ -123,18 +121,19 @@ class InteractionEnv:
         count = len(self.group.machines)
         if not 0 < number <= count:
             raise RaftError(f"node index {number - 1} out of range [0, {count})")
-        self._tell(number, MessageType.HUP, number)
+        self._step_local_message(number, MessageType.HUP, number)
 
     def do_forget_leader(self, block: ScriptBlock) -> None:
-        self._tell(block.first(), MessageType.FORGET_LEADER, block.first())
+        self._step_local_message(block.first(), MessageType.FORGET_LEADER, block.first())
 
     def do_transfer_leadership(self, block: ScriptBlock) -> None:
         source, target = parse_uint(block.value("from")), parse_uint(block.value("to"))
+        # Raises NoSuchNode if the target does not exist.
         self.group.machine(MemberId(target))
-        self._tell(MemberId(source), MessageType.TRANSFER_LEADER, MemberId(target))
+        self._step_local_message(MemberId(source), MessageType.TRANSFER_LEADER, MemberId(target))
 
-    def _tell(self, number: MemberId, kind: MessageType, about: MemberId) -> None:
-        """Step the node with a local message whose sender is ``about``."""
+    def _step_local_message(self, number: MemberId, kind: MessageType, about: MemberId) -> None:
+        """Step the node with a local message from ``about``."""
         with self.group.changing(number) as machine:
             machine.node = step(machine.node, Message(kind, about, number))
 
@@ -188,8 +187,9 @@ class InteractionEnv:
             raise RaftError(
                 "must specify exactly two node indexes: node on which to report, and reported node"
             )
+        # Raises NoSuchNode if the reported node does not exist.
         self.group.machine(numbers[1])
-        self._tell(numbers[0], MessageType.UNREACHABLE, numbers[1])
+        self._step_local_message(numbers[0], MessageType.UNREACHABLE, numbers[1])
 
     def do_send_snapshot(self, block: ScriptBlock) -> None:
         numbers = block.numbers()

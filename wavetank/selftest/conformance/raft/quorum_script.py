@@ -134,14 +134,14 @@ def _run_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> 
     voters = _sorted_unique_ids(case.voters)
     index = committed_index(voters, acknowledged)
     yield describe_indexes(voters, acknowledged)
-    others = (
+    alternatives = (
         (committed_index_by_counting(voters, acknowledged), "alternative computation"),
         (joint_committed_index(Configuration(voters), acknowledged), "zero-joint quorum"),
         (joint_committed_index(Configuration(voters, voters), acknowledged), "self-joint quorum"),
     )
-    for other, how in others:
+    for other, method in alternatives:
         if other != index:
-            yield f"{_format_index(Index(other))} <-- via {how}\n"
+            yield f"{_format_index(Index(other))} <-- via {method}\n"
     for node in voters:
         acked = acknowledged.get(node, 0)
         if 0 < acked < index:  # the commit index must not depend on how far this voter lags

@@ -107,23 +107,23 @@ class _ScriptParser:
         if command == "subtest":
             self._subtest(where, arguments)
             return None
-        given = self.position
+        input_start = self.position
         while self.position < len(self.lines) and self.lines[self.position] != SEPARATOR:
             self.position += 1
         if self.position == len(self.lines):
             raise BadInput(f"{where}: {directive!r} has no {SEPARATOR!r} line before its output")
-        text = "\n".join(self.lines[given : self.position]).strip()
+        text = "\n".join(self.lines[input_start : self.position]).strip()
         self.position += 1
         expected = self._expected(where)
         return ScriptBlock(self.file, number, directive, command, arguments, text, expected)
 
     def _directive(self) -> str:
-        text = self._next().strip()
+        text = self._next_line().strip()
         while text.endswith("\\") and self.position < len(self.lines):
-            text = f"{text[:-1]} {self._next().strip()}"
+            text = f"{text[:-1]} {self._next_line().strip()}"
         return text
 
-    def _next(self) -> str:
+    def _next_line(self) -> str:
         self.position += 1
         return self.lines[self.position - 1]
 
@@ -136,9 +136,9 @@ class _ScriptParser:
         elif not self.subtests:
             raise BadInput(f"{where}: 'subtest end' without a matching 'subtest NAME'")
         else:
-            began = self.subtests.pop()
-            if len(arguments) > 1 and arguments[1].key != began:
-                raise BadInput(f"{where}: expected the end of subtest {began!r}")
+            open_name = self.subtests.pop()
+            if len(arguments) > 1 and arguments[1].key != open_name:
+                raise BadInput(f"{where}: expected the end of subtest {open_name!r}")
 
     def _expected(self, where: str) -> str:
         """Parse the expected output that starts at the next line."""

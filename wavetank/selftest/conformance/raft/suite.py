@@ -37,12 +37,12 @@ class RaftSuite(Suite[Path, BlockResult]):
 
     def table(self, report: SuiteReport[Path, BlockResult]) -> list[dict[str, Any]]:
         return [
-            {"suite": script_kind((results[0].block,)), "script": self._short(path)}
+            {"suite": script_kind((results[0].block,)), "script": self._relative_path(path)}
             | _count_agreement(results)
             for path, results in report.runs
         ]
 
-    def _short(self, path: Path) -> str:
+    def _relative_path(self, path: Path) -> str:
         return path.name if self.root in (None, path) else str(path.relative_to(self.root or ""))
 
     def as_json(self, report: SuiteReport[Path, BlockResult]) -> Any:

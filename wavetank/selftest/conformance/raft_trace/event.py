@@ -83,13 +83,13 @@ class TraceMessage:
 
     def sentence(self) -> str:
         """Format the message: ``MsgApp 2->1 term 2 index 3 logTerm 1 entries 1 commit 3``."""
-        words = [f"{self.type} {self.source}->{self.target} term {self.term}"]
+        parts = [f"{self.type} {self.source}->{self.target} term {self.term}"]
         for name in ("index", "log_term", "entries", "commit"):
             if getattr(self, name):
-                words.append(f"{JSON_FIELD_NAMES.get(name, name)} {getattr(self, name)}")
+                parts.append(f"{JSON_FIELD_NAMES.get(name, name)} {getattr(self, name)}")
         if self.reject:
-            words.append(f"rejected, hint {self.reject_hint}")
-        return " ".join(words)
+            parts.append(f"rejected, hint {self.reject_hint}")
+        return " ".join(parts)
 
 
 JSON_FIELD_NAMES = {
@@ -145,20 +145,20 @@ class TracingEvent:
         """Format the node's state:
         ``term 2, vote 2, commit 3, StateLeader, log 5, voters (1 2 3)``.
         """
-        words = f"term {self.term}, vote {self.vote}, commit {self.commit}, {self.role}"
-        words += f", log {self.log}, voters {_format_ids(self.conf[0])}"
-        return words + (f" and {_format_ids(self.conf[1])}" if self.conf[1] else "")
+        text = f"term {self.term}, vote {self.vote}, commit {self.commit}, {self.role}"
+        text += f", log {self.log}, voters {_format_ids(self.conf[0])}"
+        return text + (f" and {_format_ids(self.conf[1])}" if self.conf[1] else "")
 
     def sentence(self) -> str:
         """Format the event with the node's state."""
-        words = f"node {self.node} {self.name}"
+        text = f"node {self.node} {self.name}"
         if self.message is not None:
-            words += f" {self.message.sentence()}"
+            text += f" {self.message.sentence()}"
         if self.changes:
-            words += " " + ", ".join(f"{action} {member}" for member, action in self.changes)
+            text += " " + ", ".join(f"{action} {member}" for member, action in self.changes)
         if self.name == "ApplyConfChange":
-            words += f" to voters {_format_ids(self.newconf)}"
-        return f"{words} ({self.state()})"
+            text += f" to voters {_format_ids(self.newconf)}"
+        return f"{text} ({self.state()})"
 
 
 def _format_ids(ids: tuple[MemberId, ...]) -> str:
@@ -212,8 +212,8 @@ def describe_event_differences(logged: TracingEvent, possible: TracingEvent) -> 
 
 def _describe_field_difference(name: str, logged: object, possible: object) -> Iterator[str]:
     if logged != possible:
-        words = " ".join(JSON_FIELD_NAMES.get(word, word) for word in name.split(" "))
-        yield f"{words} {_format_value(logged)} logged; possible: {_format_value(possible)}"
+        field_name = " ".join(JSON_FIELD_NAMES.get(word, word) for word in name.split(" "))
+        yield f"{field_name} {_format_value(logged)} logged; possible: {_format_value(possible)}"
 
 
 def _format_value(value: object) -> str:

@@ -24,34 +24,35 @@ def infer_max_inflight(events: Sequence[TracingEvent]) -> tuple[int, ...]:
 
     The result is empty if it never withheld one with appends in flight.
     """
-    waiting: dict[LeaderFollowerPair, list[int]] = defaultdict(list)
+    unacknowledged: dict[LeaderFollowerPair, list[int]] = defaultdict(list)
+    # The pairs whose leader has a new entry or commit index that it has not sent yet.
     withheld: set[LeaderFollowerPair] = set()
     commit: dict[MemberId, int] = {}
     limits: set[int] = set()
     for event in events:
         node, message = event.node, event.message
-        own = [pair for pair in waiting if pair[0] == node]
+        node_pairs = [pair for pair in unacknowledged if pair[0] == node]
         if event.name == "Ready" or event.name.startswith("Receive"):
-            limits.update(len(waiting[pair]) for pair in own if pair in withheld)
-            withheld.difference_update(own)
+            limits.update(len(unacknowledged[pair]) for pair in node_pairs if pair in withheld)
+            withheld.difference_update(node_pairs)
         if event.name == "BecomeLeader":
-            for pair in own:
-                del waiting[pair]
+            for pair in node_pairs:
+                del unacknowledged[pair]
         if event.commit > commit.get(node, 0):
             commit[node] = event.commit
-            withheld.update(own)
+            withheld.update(node_pairs)
         if message is None:
             continue
         if message.type == MessageType.APP.value and message.entries and message.source == node:
             pair = (node, message.target)
-            if waiting[pair] and message.index < waiting[pair][-1]:
-                waiting[pair].clear()  # the earlier appends count as lost and are sent again
-            waiting[pair].append(message.index + message.entries)
+            if unacknowledged[pair] and message.index < unacknowledged[pair][-1]:
+                unacknowledged[pair].clear()  # the earlier appends count as lost and are sent again
+            unacknowledged[pair].append(message.index + message.entries)
             withheld.discard(pair)
         elif event.name == "SendAppendEntriesResponse" and message.target == node:
-            withheld.update(own)
+            withheld.update(node_pairs)
         elif event.name == "ReceiveAppendEntriesResponse" and not message.reject:
             pair = (node, message.source)
-            waiting[pair] = [last for last in waiting[pair] if last > message.index]
-    most = max(limits, default=0)
-    return (most,) if most else ()
+            unacknowledged[pair] = [last for last in unacknowledged[pair] if last > message.index]
+    largest = max(limits, default=0)
+    return (largest,) if largest else ()

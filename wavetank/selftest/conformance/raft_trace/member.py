@@ -187,13 +187,15 @@ def apply_next_conf_change(member: Member, skipped: int = 0) -> StepResult:
     entry = member.to_apply[skipped]
     change = entry.change
     assert change is not None
-    left = evolve(member, to_apply=member.to_apply[skipped + 1 :])
+    dequeued = evolve(member, to_apply=member.to_apply[skipped + 1 :])
     before = member.node
     after = apply_conf_change(before, change)
     if after is before:
-        return left, ()
+        return dequeued, ()
     history = _add_configuration(member.history, entry.index, after.configuration)
-    return evolve(with_node(left, after), history=history), apply_conf_change_events(before, after)
+    return evolve(with_node(dequeued, after), history=history), apply_conf_change_events(
+        before, after
+    )
 
 
 def _add_configuration(
@@ -202,8 +204,8 @@ def _add_configuration(
     """Add a configuration to the history, unless it is there: entries are applied again after a
     restart.
     """
-    fact = (index, configuration)
-    return history if fact in history else (*history, fact)
+    entry = (index, configuration)
+    return history if entry in history else (*history, entry)
 
 
 def configuration_at(member: Member, index: Index) -> Configuration:
@@ -247,10 +249,10 @@ def compact_log(member: Member, index: Index, upto: Index) -> Member | None:
     log = node.log.compact(upto)
     if log is node.log and snapshot is node.snapshot:
         return member
-    shorter = with_node(member, evolve(node, log=log, snapshot=snapshot))
+    compacted = with_node(member, evolve(node, log=log, snapshot=snapshot))
     disk = _compact_disk(member.disk, snapshot, upto)
     writing = None if member.writing is None else _compact_disk(member.writing, snapshot, upto)
-    return evolve(shorter, disk=disk, writing=writing)
+    return evolve(compacted, disk=disk, writing=writing)
 
 
 def _compact_disk(disk: PersistentState, snapshot: Snapshot, upto: Index) -> PersistentState:

@@ -54,12 +54,12 @@ class Network:
         undone.
         """
         for message in map(without_read_context, messages):
-            shown = to_trace_message(message)
-            before = self.sent.get(shown, ())
+            traced = to_trace_message(message)
+            before = self.sent.get(traced, ())
             # The earliest copy suffices, because it requires the least on disk, unless a crash
             # undid it.
             if all(each.message != message or each.ready in lost for each in before):
-                self.sent[shown] = (
+                self.sent[traced] = (
                     *before,
                     SentMessage(message, number, ready.waits_for_sync(message)),
                 )

@@ -1,6 +1,6 @@
-"""Enumerates the inputs that could make a node write an event, with one function per event name.
+"""Enumerates the inputs that could make a node write an event, by event name.
 
-An option is the node after one input of the model, with all the events that the tracer writes
+A possible step is the node after one input of the model, with all the events that the tracer writes
 meanwhile. The search decides whether those match the trace.
 """
 
@@ -57,7 +57,7 @@ class PossibleStep:
 
 @frozen
 class StepContext:
-    """The context on which options depend: the event, and the same node's later events.
+    """What the possible steps depend on: the ``event``, and its node's ``coming`` events.
 
     If the event is the receipt of a snapshot, ``senders`` has the possible states of its sender.
     """
@@ -80,19 +80,19 @@ def possible_steps(member: Member, here: StepContext) -> PossibleSteps:
         yield from found(member, here)
 
 
-def _receive_steps(member: Member, here: StepContext) -> PossibleSteps:
-    message = here.event.message
+def _receive_steps(member: Member, context: StepContext) -> PossibleSteps:
+    message = context.event.message
     assert message is not None
     if message.source == member.node.id and message.type != MessageType.SNAP.value:
         # Any other message to the node itself is delivered by Advance.
-        yield from _advance_steps(member, here)
+        yield from _advance_steps(member, context)
         return
-    for sent in here.network.matching(message) or _application_snapshots(message, here):
-        after, events = deliver_message(member, sent.message, here.dialect)
+    for sent in context.network.matching(message) or _application_snapshots(message, context):
+        after, events = deliver_message(member, sent.message, context.dialect)
         yield PossibleStep(after, events, received=sent)
 
 
-def _application_snapshots(message: TraceMessage, here: StepContext) -> Iterator[SentMessage]:
+def _application_snapshots(message: TraceMessage, context: StepContext) -> Iterator[SentMessage]:
     """Yield snapshots that the sender's application may have sent on its own initiative.
 
     It may send any state that it has been in (``send-snapshot`` in etcd-io/raft ``rafttest``).
@@ -101,20 +101,20 @@ def _application_snapshots(message: TraceMessage, here: StepContext) -> Iterator
         return
     for snapshot in dict.fromkeys(
         saved
-        for sender in here.senders
+        for sender in context.senders
         if sender.node.term >= message.term
         if (saved := snapshot_at(sender, Index(message.entries))) is not None
     ):
-        own = Message(
+        snapshot_message = Message(
             MessageType.SNAP, message.source, message.target, message.term, snapshot=snapshot
         )
-        if to_trace_message(own) == message:
-            yield SentMessage(own, 0, durable=False)
+        if to_trace_message(snapshot_message) == message:
+            yield SentMessage(snapshot_message, 0, durable=False)
 
 
-def _advance_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _advance_steps(member: Member, context: StepContext) -> PossibleSteps:
     if member.out:
-        yield PossibleStep(*advance(member, here.dialect))
+        yield PossibleStep(*advance(member, context.dialect))
 
 
 def _ready_steps(member: Member, _: StepContext) -> PossibleSteps:
@@ -122,28 +122,28 @@ def _ready_steps(member: Member, _: StepContext) -> PossibleSteps:
         yield PossibleStep(*take_next_ready(member))
 
 
-def _step_with_message(member: Member, here: StepContext, message: Message) -> PossibleSteps:
-    after, events = deliver_message(member, message, here.dialect)
+def _step_with_message(member: Member, context: StepContext, message: Message) -> PossibleSteps:
+    after, events = deliver_message(member, message, context.dialect)
     if events:
         yield PossibleStep(after, events)
 
 
-def _become_candidate_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _become_candidate_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Yield the steps in which the election timer fires or, with PreVote, a pre-vote is won."""
-    yield from _advance_steps(member, here)  # a sole voter wins immediately
+    yield from _advance_steps(member, context)  # a sole voter wins immediately
     node = member.node
     if node.role is Role.PRE_CANDIDATE:
-        yield from _pre_vote_steps(member, here, granted=True)
+        yield from _pre_vote_steps(member, context, granted=True)
     elif node.config.pre_vote:
         member, _ = deliver_message(
-            member, Message(MessageType.HUP, node.id, node.id), here.dialect
+            member, Message(MessageType.HUP, node.id, node.id), context.dialect
         )
-        yield from _pre_vote_steps(member, here, granted=True)
+        yield from _pre_vote_steps(member, context, granted=True)
     else:
-        yield from _step_with_message(member, here, Message(MessageType.HUP, node.id, node.id))
+        yield from _step_with_message(member, context, Message(MessageType.HUP, node.id, node.id))
 
 
-def _pre_vote_steps(member: Member, here: StepContext, *, granted: bool) -> PossibleSteps:
+def _pre_vote_steps(member: Member, context: StepContext, *, granted: bool) -> PossibleSteps:
     """Deliver as many untraced pre-vote responses as it takes to produce an event."""
     node = member.node
     if node.role is not Role.PRE_CANDIDATE:
@@ -153,71 +153,73 @@ def _pre_vote_steps(member: Member, here: StepContext, *, granted: bool) -> Poss
         if voter == node.id and not granted:
             continue
         message = Message(MessageType.PRE_VOTE_RESP, voter, node.id, term, reject=not granted)
-        member, events = deliver_message(member, message, here.dialect)
+        member, events = deliver_message(member, message, context.dialect)
         if events:
             yield PossibleStep(member, events)
             return
 
 
-def _become_follower_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _become_follower_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Yield the steps in which a node becomes a follower without a traced message."""
     node = member.node
-    if node.term == 0 and node.log.last_index == 0 and here.event.term == 1:
-        yield from _bootstrap_steps(member, here)
+    if node.term == 0 and node.log.last_index == 0 and context.event.term == 1:
+        yield from _bootstrap_steps(member, context)
         return  # it has sent no request yet, so there is no response
     if node.role is Role.LEADER and node.config.check_quorum:
         check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        yield from _step_with_message(member, here, check)
+        yield from _step_with_message(member, context, check)
         # An earlier, untraced check may have been the last to find the quorum active.
-        yield from _step_with_message(deliver_message(member, check, here.dialect)[0], here, check)
-    yield from _pre_vote_steps(member, here, granted=False)
-    term, network = here.event.term, here.network
+        yield from _step_with_message(
+            deliver_message(member, check, context.dialect)[0], context, check
+        )
+    yield from _pre_vote_steps(member, context, granted=False)
+    term, network = context.event.term, context.network
     if term > node.term and term in (network.terms if node.config.pre_vote else network.led):
         # An untraced message brought the newer term: with PreVote from any node that rejects a
         # pre-vote, otherwise from a leader.
         kind = MessageType.PRE_VOTE_RESP if node.config.pre_vote else MessageType.READ_INDEX_RESP
-        news = Message(kind, NO_MEMBER, node.id, term, reject=node.config.pre_vote)
-        yield from _step_with_message(member, here, news)
+        higher_term_message = Message(kind, NO_MEMBER, node.id, term, reject=node.config.pre_vote)
+        yield from _step_with_message(member, context, higher_term_message)
 
 
-def _bootstrap_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _bootstrap_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Bootstrap the node with its peers, in the order that the following events show."""
     peers: list[MemberId] = []
-    for event in here.coming[1:]:
+    for event in context.coming[1:]:
         if event.name != "ApplyConfChange" or len(peers) == event.log:
             break
         new = [peer for peer in event.newconf if peer not in peers]
         peers.extend(new)
-    yield PossibleStep(*bootstrap(member, peers, here.dialect))
+    yield PossibleStep(*bootstrap(member, peers, context.dialect))
 
 
-def _proposal_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _proposal_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Yield proposals with as many entries as the leader then acknowledges to itself."""
     node = member.node
     changes: list[tuple[tuple[int, str], ...]] = []
-    count = written = 0
-    for event in here.coming:
+    count = proposal_events = 0
+    for event in context.coming:
         if event.name == "ChangeConf":
             changes.append(event.changes)
         elif event.name != "Replicate":
-            own = event.message
-            if own is not None and own.source == own.target == node.id:
-                count = own.index - node.log.last_index
+            next_message = event.message
+            if next_message is not None and next_message.source == next_message.target == node.id:
+                count = next_message.index - node.log.last_index
             break
-        written += 1
-    if count < len(changes) or (count > written and not here.dialect.one_replicate):
-        count = written
+        proposal_events += 1
+    if count < len(changes) or (count > proposal_events and not context.dialect.one_replicate):
+        count = proposal_events
     normal = count - len(changes)
     plain = (new_proposal_entry(),) * normal
     if not changes:
-        yield from _propose_entries(member, here, plain)
-        if here.dialect.one_replicate and node.configuration.is_joint:
-            yield from _self_ack_steps(member, here)
+        yield from _propose_entries(member, context, plain)
+        if context.dialect.one_replicate and node.configuration.is_joint:
+            yield from _self_ack_steps(member, context)
         return
     for change in possible_conf_changes(changes[0]):
         for position in range(normal + 1):
             entries = (*plain[:position], new_proposal_entry(change=change), *plain[position:])
-            yield from _propose_entries(member, here, entries)
+            yield from _propose_entries(member, context, entries)
 
 
 CHANGE_TYPE_BY_ACTION = {
@@ -241,44 +243,44 @@ def possible_conf_changes(changes: tuple[tuple[int, str], ...]) -> Iterator[Conf
 
 
 def _propose_entries(
-    member: Member, here: StepContext, entries: tuple[Entry, ...]
+    member: Member, context: StepContext, entries: tuple[Entry, ...]
 ) -> PossibleSteps:
     node = member.node
     yield from _step_with_message(
-        member, here, Message(MessageType.PROP, node.id, node.id, entries=entries)
+        member, context, Message(MessageType.PROP, node.id, node.id, entries=entries)
     )
 
 
-def _self_ack_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _self_ack_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Yield the steps in which a leader acknowledges an entry whose append was not traced.
 
     Such an entry leaves a joint configuration, or only updates a member.
     """
     # a leader may propose to leave the joint configuration itself
-    yield from _advance_steps(member, here)
+    yield from _advance_steps(member, context)
     is_joint = member.node.configuration.is_joint
-    accepts_any = here.config.disable_conf_change_validation
+    accepts_any = context.config.disable_conf_change_validation
     changes = [ConfChange()] if is_joint or accepts_any else []
     if not is_joint or accepts_any:
         update = (ConfChangeSingle(ChangeType.UPDATE_NODE, member.node.id),)
         changes += [ConfChange(update, transition) for transition in ConfChangeTransition]
     for change in changes:
-        yield from _propose_entries(member, here, (new_proposal_entry(change=change),))
+        yield from _propose_entries(member, context, (new_proposal_entry(change=change),))
 
 
-def _leader_send_steps(member: Member, here: StepContext) -> PossibleSteps:
+def _leader_send_steps(member: Member, context: StepContext) -> PossibleSteps:
     """Yield the steps in which a leader sends on its own initiative: heartbeats, or a leadership
     transfer.
     """
-    message = here.event.message
+    message = context.event.message
     assert message is not None
     node = member.node
-    yield from _advance_steps(member, here)
+    yield from _advance_steps(member, context)
     if message.type == MessageType.HEARTBEAT.value:
-        yield from _step_with_message(member, here, Message(MessageType.BEAT, node.id, node.id))
+        yield from _step_with_message(member, context, Message(MessageType.BEAT, node.id, node.id))
     else:
         transfer = Message(MessageType.TRANSFER_LEADER, message.target, node.id)
-        yield from _step_with_message(member, here, transfer)
+        yield from _step_with_message(member, context, transfer)
 
 
 def _apply_steps(member: Member, _: StepContext) -> PossibleSteps:
@@ -306,7 +308,7 @@ STEPS_BY_EVENT: Mapping[str, Callable[[Member, StepContext], PossibleSteps]] = {
     "ReceiveRequestVoteRequest": _receive_steps,
     "ReceiveRequestVoteResponse": _receive_steps,
 }
-"""The option functions by the step's first event. The other event names never come first."""
+"""The step generators by the step's first event. Other event names never come first."""
 
 
 # -- starting -------------------------------------------------------------------------------------
@@ -317,29 +319,31 @@ def restart_steps(member: Member, here: StepContext) -> PossibleSteps:
 
     An unfinished write may also survive in part, with only its first entries.
     """
-    whole = persist_ready(member).disk
-    disks: list[tuple[PersistentState, tuple[int, ...]]] = [(whole, ())]
+    fully_written = persist_ready(member).disk
+    disks: list[tuple[PersistentState, tuple[int, ...]]] = [(fully_written, ())]
     if member.writing is not None and member.writing != member.disk:
         undone = (member.ready,)
         disks.append((member.disk, undone))
-        torn = whole.log.truncated(Index(here.event.log))
-        if member.disk.log.last_index < here.event.log < whole.log.last_index:
+        torn = fully_written.log.truncated(Index(here.event.log))
+        if member.disk.log.last_index < here.event.log < fully_written.log.last_index:
             disks.append((attrs_evolve(member.disk, log=torn), undone))
     base = here.event.commit
-    shown = next((e.applied for e in here.coming if e.name == "BecomeFollower"), None)
+    logged_applied = next((e.applied for e in here.coming if e.name == "BecomeFollower"), None)
     for stable, lost in disks:
         before = evolve(member, disk=stable, writing=None)
         if base > stable.log.compacted:
-            shorter = compact_log(before, max(base, member.node.snapshot.index), base)
-            if shorter is None:
+            compacted = compact_log(before, max(base, member.node.snapshot.index), base)
+            if compacted is None:
                 continue
-            stable = shorter.disk
+            stable = compacted.disk
         for configuration in _stored_configurations(member):
             snapshot = attrs_evolve(stable.snapshot, configuration=configuration)
             start_from = attrs_evolve(stable, snapshot=snapshot)
             latest = min(member.node.applying.index, stable.commit)
             for applied in sorted(
-                {stable.log.compacted, latest} if shown is None else {Index(shown)}
+                {stable.log.compacted, latest}
+                if logged_applied is None
+                else {Index(logged_applied)}
             ):
                 started = start_member(
                     member.node.id,
@@ -359,28 +363,28 @@ def _stored_configurations(member: Member) -> list[Configuration]:
     return list(dict.fromkeys((*kept, member.node.configuration)))
 
 
-def _initial_log_terms(following: TracingEvent, here: StepContext) -> Iterator[Term]:
+def _initial_log_terms(following: TracingEvent, context: StepContext) -> Iterator[Term]:
     """Yield the possible terms of the last entry of a log of which only the length is known.
 
     They are at most the node's own term, latest first. A storage with a snapshot and no hard state
     has no term yet; messages about that entry then reveal it.
     """
-    if not here.event.log:
+    if not context.event.log:
         yield Term(0)
     elif following.term:
         yield from map(Term, range(following.term, 0, -1))
-    elif here.event.log == here.event.commit:
+    elif context.event.log == context.event.commit:
         revealed = (
             event.message.log_term
-            for event in here.coming
+            for event in context.coming
             if event.message is not None
-            if event.message.index == here.event.log and event.message.log_term
+            if event.message.index == context.event.log and event.message.log_term
         )
         yield from dict.fromkeys((*revealed, Term(1)))
 
 
 def _possible_learner_sets(
-    voters: tuple[MemberId, ...], here: StepContext
+    voters: tuple[MemberId, ...], context: StepContext
 ) -> Iterator[tuple[MemberId, ...]]:
     """Yield the possible sets of initial learners. Learners are not traced, but a leader sends to
     them.
@@ -389,7 +393,7 @@ def _possible_learner_sets(
     """
     targets: set[MemberId] = set()
     unchanged = bool(voters)
-    for number, event in enumerate(here.coming):
+    for number, event in enumerate(context.coming):
         if event.name == "SendAppendEntriesRequest" and event.message is not None:
             targets |= {event.message.target} - {*voters, *event.conf[0], *event.conf[1]}
         if event.name in ("ApplyConfChange", "InitState") and number > 1:
@@ -397,7 +401,7 @@ def _possible_learner_sets(
         elif unchanged and event.name == "Ready" and event.role == "StateLeader":
             yield tuple(sorted(targets))
             return
-    targets |= {here.event.node} - {*voters}
+    targets |= {context.event.node} - {*voters}
     for count in range(min(len(targets), 3) + 1 if voters else 1):
         yield from combinations(sorted(targets), count)
 

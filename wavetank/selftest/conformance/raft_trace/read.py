@@ -51,15 +51,15 @@ def parse_trace(
     for number, line in enumerate(lines, start=1):
         if not line.strip():
             continue
-        place = SourceLocation(file, number)
-        found = _extract_event_json(line, place)
+        location = SourceLocation(file, number)
+        found = _extract_event_json(line, location)
         if found is None:
             continue
         name = found.get("name") if isinstance(found, dict) else None
         if passed_over is not None and isinstance(name, str) and name not in KNOWN_EVENT_NAMES:
             passed_over[name] += 1
             continue
-        events.append(_EventFieldReader(place).event(found))
+        events.append(_EventFieldReader(location).event(found))
     if not events:
         raise BadInput(
             f"{file}: no state trace events; expected lines like "
@@ -68,18 +68,18 @@ def parse_trace(
     return tuple(events)
 
 
-def _extract_event_json(line: str, place: SourceLocation) -> Any:
+def _extract_event_json(line: str, location: SourceLocation) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
     try:
         value = json.loads(line)
     except ValueError as error:
         raise BadInput(
-            f"{place.sentence()}: invalid JSON ({error}); expected one object per line"
+            f"{location.sentence()}: invalid JSON ({error}); expected one object per line"
         ) from (None)
     except RecursionError:
-        raise BadInput(f"{place.sentence()}: nested too deeply; expected an event") from None
+        raise BadInput(f"{location.sentence()}: nested too deeply; expected an event") from None
     if not isinstance(value, dict):
-        raise BadInput(f"{place.sentence()}: expected an object, found {_describe_value(value)}")
+        raise BadInput(f"{location.sentence()}: expected an object, found {_describe_value(value)}")
     if "event" in value:
         return value["event"] if value.get("tag", "trace") == "trace" else None
     return value if "name" in value and "nid" in value else None
@@ -102,14 +102,14 @@ class _EventFieldReader:
     def __init__(self, place: SourceLocation) -> None:
         self.place = place
 
-    def wrong(self, where: str, expected: str, value: object) -> BadInput:
+    def type_error(self, where: str, expected: str, value: object) -> BadInput:
         return BadInput(
             f"{self.place.sentence()}: {where}: expected {expected}, found {_describe_value(value)}"
         )
 
     def object(self, value: Any, where: str) -> dict[str, Any]:
         if not isinstance(value, dict):
-            raise self.wrong(where, "an object", value)
+            raise self.type_error(where, "an object", value)
         return value
 
     def get(self, value: dict[str, Any], name: str, where: str) -> Any:
@@ -120,23 +120,23 @@ class _EventFieldReader:
     def number(self, value: dict[str, Any], name: str, where: str) -> int:
         found = self.get(value, name, where)
         if type(found) is not int or found < 0:
-            raise self.wrong(f"{where}.{name}", "a non-negative integer", found)
+            raise self.type_error(f"{where}.{name}", "a non-negative integer", found)
         return found
 
     def id(self, found: Any, where: str) -> MemberId:
         """Parse a member ID, which is a decimal number in quotes."""
         if isinstance(found, str) and found.isascii() and found.isdigit():
             return MemberId(int(found))
-        raise self.wrong(where, 'a quoted ID such as "1"', found)
+        raise self.type_error(where, 'a quoted ID such as "1"', found)
 
     def ids(self, found: Any, where: str) -> tuple[MemberId, ...]:
         if not isinstance(found, list):
-            raise self.wrong(where, "a list of IDs", found)
+            raise self.type_error(where, "a list of IDs", found)
         return tuple(sorted(self.id(each, where) for each in found))
 
-    def word(self, found: Any, where: str, known: tuple[str, ...]) -> str:
+    def one_of(self, found: Any, where: str, known: tuple[str, ...]) -> str:
         if not isinstance(found, str):
-            raise self.wrong(where, "a string", found)
+            raise self.type_error(where, "a string", found)
         if found not in known:
             raise BadInput(
                 f"{self.place.sentence()}: {where}: unknown value "
@@ -146,16 +146,18 @@ class _EventFieldReader:
 
     def event(self, found: Any) -> TracingEvent:
         value = self.object(found, "event")
-        name = self.word(self.get(value, "name", "event"), "event.name", KNOWN_EVENT_NAMES)
+        name = self.one_of(self.get(value, "name", "event"), "event.name", KNOWN_EVENT_NAMES)
         name = EVENT_NAME_ALIASES.get(name, name)
         state = self.object(self.get(value, "state", "event"), "event.state")
         conf = self.get(value, "conf", "event")
         if not isinstance(conf, list) or len(conf) != 2:
-            raise self.wrong("event.conf", "two lists of IDs", conf)
+            raise self.type_error("event.conf", "two lists of IDs", conf)
         message = value.get("msg")
         if (message is not None) != (name in EVENTS_WITH_MESSAGE):
-            words = "must have a 'msg' field" if message is None else "must not have a 'msg' field"
-            raise BadInput(f"{self.place.sentence()}: event.msg: a {name} event {words}")
+            requirement = (
+                "must have a 'msg' field" if message is None else "must not have a 'msg' field"
+            )
+            raise BadInput(f"{self.place.sentence()}: event.msg: a {name} event {requirement}")
         properties = self.object(value.get("prop") or {}, "event.prop")
         change = value.get("cc") or properties.get("cc") or {}
         applied = "applied" if "applied" in value else "Applied"
@@ -165,7 +167,7 @@ class _EventFieldReader:
             Term(self.number(state, "term", "event.state")),
             self.id(self.get(state, "vote", "event.state"), "event.state.vote"),
             Index(self.number(state, "commit", "event.state")),
-            self.word(self.get(value, "role", "event"), "event.role", ROLES),
+            self.one_of(self.get(value, "role", "event"), "event.role", ROLES),
             self.number(value, "log", "event"),
             (self.ids(conf[0], "event.conf[0]"), self.ids(conf[1], "event.conf[1]")),
             None if message is None else self.message(message),
@@ -182,9 +184,9 @@ class _EventFieldReader:
         value = self.object(found, where)
         reject = self.get(value, "reject", where)
         if not isinstance(reject, bool):
-            raise self.wrong(f"{where}.reject", "true or false", reject)
+            raise self.type_error(f"{where}.reject", "true or false", reject)
         return TraceMessage(
-            self.word(self.get(value, "type", where), f"{where}.type", MESSAGE_TYPES),
+            self.one_of(self.get(value, "type", where), f"{where}.type", MESSAGE_TYPES),
             Term(self.number(value, "term", where)),
             self.id(self.get(value, "from", where), f"{where}.from"),
             self.id(self.get(value, "to", where), f"{where}.to"),
@@ -200,12 +202,12 @@ class _EventFieldReader:
     def changes(self, found: Any, name: str) -> tuple[tuple[int, str], ...]:
         changes = self.object(found, "cc").get("changes") or []
         if not isinstance(changes, list) or (name == "ChangeConf" and not changes):
-            raise self.wrong("cc.changes", "a list of at least one change", changes)
+            raise self.type_error("cc.changes", "a list of at least one change", changes)
         return tuple(self.change(self.object(each, "cc.changes")) for each in changes)
 
     def change(self, value: dict[str, Any]) -> tuple[int, str]:
         where = "cc.changes"
         member = self.id(self.get(value, "nid", where), f"{where}.nid")
-        return member, self.word(
+        return member, self.one_of(
             self.get(value, "action", where), f"{where}.action", CONF_CHANGE_ACTIONS
         )

@@ -92,8 +92,8 @@ def record(plan: Plan) -> tuple[TracingEvent, ...]:
         if name.startswith("do_")
     }
     names = list(actions)
-    often = dict((*DEFAULT_ACTION_WEIGHTS, *plan.often))
-    weights = [often.get(name, FALLBACK_ACTION_WEIGHT) for name in names]
+    weight_by_name = dict((*DEFAULT_ACTION_WEIGHTS, *plan.often))
+    weights = [weight_by_name.get(name, FALLBACK_ACTION_WEIGHT) for name in names]
     for _ in range(plan.actions):
         name = recorder.rng.choices(names, weights)[0]
         actions[name](recorder.rng.choice(recorder.ids))
@@ -102,8 +102,11 @@ def record(plan: Plan) -> tuple[TracingEvent, ...]:
 
 @define
 class _ModelTraceRecorder:
-    """The nodes, the messages in flight, and the events so far. An inapplicable action does
-    nothing.
+    """The nodes, the messages in flight, and the events so far.
+
+    ``members`` has the running nodes and ``down`` the crashed ones. ``held`` has the
+    messages that each node may send only once its Ready is on disk. Each ``do_`` method is an
+    action; an inapplicable action does nothing.
     """
 
     plan: Plan
@@ -212,8 +215,8 @@ class _ModelTraceRecorder:
             if last > node.log.compacted:
                 index = self.rng.randint(node.log.compacted + 1, last)
                 upto = self.rng.randint(node.log.compacted, min(index, node.unstable.offset - 1))
-                done = compact_log(self.members[id_], Index(index), Index(upto))
-                self.members[id_] = self.members[id_] if done is None else done
+                compacted = compact_log(self.members[id_], Index(index), Index(upto))
+                self.members[id_] = self.members[id_] if compacted is None else compacted
 
     def do_change_conf(self, id_: MemberId) -> None:
         if self.leads(id_):
@@ -221,12 +224,12 @@ class _ModelTraceRecorder:
             entry = new_proposal_entry(change=change)
             self.tell(id_, Message(MessageType.PROP, id_, id_, entries=(entry,)))
 
-    def some_change(self, now: Configuration) -> ConfChange:
+    def some_change(self, current: Configuration) -> ConfChange:
         """Return a change that keeps at least two voters, or that leaves a joint configuration."""
-        if now.is_joint:
+        if current.is_joint:
             return ConfChange()
         singles: list[ConfChangeSingle] = []
-        voters = set(now.voters)
+        voters = set(current.voters)
         for node in self.rng.sample(self.ids, min(len(self.ids), self.rng.choice((1, 1, 2)))):
             kind = self.rng.choice(
                 (ChangeType.ADD_NODE, ChangeType.REMOVE_NODE, ChangeType.ADD_LEARNER_NODE)
@@ -243,8 +246,8 @@ class _ModelTraceRecorder:
         """Deliver a message: usually the oldest, sometimes another, and sometimes twice."""
         if not self.flight:
             return
-        at = self.rng.randrange(len(self.flight)) if self.rng.random() < 0.3 else 0
-        message = self.flight[at] if self.rng.random() < 0.05 else self.flight.pop(at)
+        index = self.rng.randrange(len(self.flight)) if self.rng.random() < 0.3 else 0
+        message = self.flight[index] if self.rng.random() < 0.05 else self.flight.pop(index)
         member = self.members.get(message.target)
         if member is None:
             return

@@ -76,10 +76,10 @@ def with_lookahead(events: Sequence[TracingEvent]) -> Iterator[Sequence[TracingE
         by_node[event.node].append(event)
     position: dict[int, int] = defaultdict(int)
     for event in events:
-        here = position[event.node]
-        position[event.node] = here + 1
+        index = position[event.node]
+        position[event.node] = index + 1
         yield by_node[event.node][
-            here : None if event.name == "InitState" else here + LOOKAHEAD_EVENTS
+            index : None if event.name == "InitState" else index + LOOKAHEAD_EVENTS
         ]
 
 
@@ -133,25 +133,25 @@ class TraceSearch:
         """
         event = coming[0]
         before = hypothesis.nodes.get(event.node, ())
-        here = self.situation(hypothesis, coming)
-        going_on: tuple[CandidateNodeState, ...] = ()
+        context = self.situation(hypothesis, coming)
+        mid_step: tuple[CandidateNodeState, ...] = ()
         if event.name == "InitState":
             # A node may crash in the middle of any step.
-            choice = BestMatchingSteps(coming)
+            best = BestMatchingSteps(coming)
             for member in dict.fromkeys(each.member for each in before):
-                choice.offer(restart_steps(member, here))
+                best.offer(restart_steps(member, context))
             if not before:
-                choice.offer(first_start_steps(here))
+                best.offer(first_start_steps(context))
         else:
-            going_on = tuple(
+            mid_step = tuple(
                 CandidateNodeState(each.member, each.expected[1:])
                 for each in before
                 if each.expected and events_match(event, each.expected[0])
             )
             idle = [each.member for each in before if not each.expected]
-            choice = find_explaining_steps(idle, here)
-        if going_on or choice.options:
-            yield from self.accept(hypothesis, event, going_on, choice.options)
+            best = find_explaining_steps(idle, context)
+        if mid_step or best.options:
+            yield from self.accept(hypothesis, event, mid_step, best.options)
 
     def accept(
         self,
@@ -160,7 +160,10 @@ class TraceSearch:
         going_on: tuple[CandidateNodeState, ...],
         found: list[PossibleStep],
     ) -> Iterator[ClusterHypothesis]:
-        """Yield the hypotheses in which one of these options has happened."""
+        """Yield the hypotheses in which one of the possible steps ``found`` has happened.
+
+        ``going_on`` has the candidates that wrote the event in the middle of an earlier step.
+        """
         alternatives = [found]
         if event.name in APPEND_EVENTS and len(found) > 1:
             by_log: dict[Log, list[PossibleStep]] = defaultdict(list)
@@ -283,7 +286,11 @@ def starts_new_step(event: TracingEvent) -> MatchQuality:
 
 @define
 class BestMatchingSteps:
-    """The best options so far, and how well they match."""
+    """The possible steps (``options``) that best match the ``coming`` events so far.
+
+    ``fit`` is their best match quality. ``count`` is the number of events that the last one kept
+    has matched.
+    """
 
     coming: Sequence[TracingEvent]
     fit: MatchQuality = MatchQuality.BROKEN
@@ -295,30 +302,30 @@ class BestMatchingSteps:
         for option in found:
             if not option.events:
                 continue
-            how, count = match_events(option.events, self.coming)
-            if how is MatchQuality.BROKEN:
+            quality, count = match_events(option.events, self.coming)
+            if quality is MatchQuality.BROKEN:
                 if self.fit is not MatchQuality.BROKEN or not count or count < self.count:
                     continue
                 if count > self.count:
                     self.options = []
             elif self.fit is MatchQuality.BROKEN:
                 self.options = []
-            self.fit = max(self.fit, how)
+            self.fit = max(self.fit, quality)
             self.count = count
             self.options.append(option)
 
 
 def find_explaining_steps(idle: Iterable[Member], here: StepContext) -> BestMatchingSteps:
     """Return the steps that an idle candidate may have taken, with the fewest untraced steps."""
-    every = BestMatchingSteps(here.coming)
+    best_overall = BestMatchingSteps(here.coming)
     for member in idle:
-        own = BestMatchingSteps(here.coming)
+        best_for_member = BestMatchingSteps(here.coming)
         for level in states_by_untraced_step_count(member, here):
-            own.offer(option for each in level for option in possible_steps(each, here))
-            if own.fit is MatchQuality.WHOLE:
+            best_for_member.offer(option for each in level for option in possible_steps(each, here))
+            if best_for_member.fit is MatchQuality.WHOLE:
                 break
-        every.offer(own.options)
-    return every
+        best_overall.offer(best_for_member.options)
+    return best_overall
 
 
 def merge_hypotheses(hypotheses: list[ClusterHypothesis]) -> list[ClusterHypothesis]:

@@ -117,17 +117,17 @@ def step_events(before: Node, message: Message, after: Node, dialect: TracerDial
         events = (node_event(received, before, to_trace_message(message)),)
     if after is before:
         return events
-    now = before
+    in_new_term = before
     if entered_newer_term(before, message, after):
-        now = evolve(before, term=message.term, vote=NO_MEMBER, role=Role.FOLLOWER)
-        events = (*events, node_event("BecomeFollower", now))
+        in_new_term = evolve(before, term=message.term, vote=NO_MEMBER, role=Role.FOLLOWER)
+        events = (*events, node_event("BecomeFollower", in_new_term))
     return (
         *events,
-        *role_change_events(now, after),
+        *role_change_events(in_new_term, after),
         *snapshot_events(message, before, after, dialect),
-        *appended_events(now, after, dialect),
-        *commit_events(now, message, after),
-        *sent_events(before, now, after),
+        *appended_events(in_new_term, after, dialect),
+        *commit_events(in_new_term, message, after),
+        *sent_events(before, in_new_term, after),
     )
 
 
@@ -145,8 +145,9 @@ def entered_newer_term(before: Node, message: Message, after: Node) -> bool:
 
 
 def role_change_events(now: Node, after: Node) -> Events:
-    """Return the event for the role that was entered, if any. Becoming a pre-candidate is not
-    traced.
+    """Return the event for the role that was entered between ``now`` and ``after``, if any.
+
+    Becoming a pre-candidate is not traced.
     """
     role = after.role
     if role is Role.LEADER and now.role is not Role.LEADER:
@@ -217,12 +218,12 @@ def commit_events(now: Node, message: Message, after: Node) -> Events:
 
 def sent_events(before: Node, now: Node, after: Node) -> Events:
     """Return the events for the messages that were queued for sending, in call order."""
-    at_once = after.outbox[len(before.outbox) :]
-    later = after.after_append[len(before.after_append) :]
-    if not at_once and not later:
+    immediate = after.outbox[len(before.outbox) :]
+    deferred = after.after_append[len(before.after_append) :]
+    if not immediate and not deferred:
         return ()
-    messages = (*later, *at_once)
-    if at_once and at_once[0].type is MessageType.VOTE:
+    messages = (*deferred, *immediate)
+    if immediate and immediate[0].type is MessageType.VOTE:
         # A candidate requests votes in voter order, and votes for itself when its own turn comes.
         messages = tuple(sorted(messages, key=lambda message: message.target))
     events = []
@@ -233,8 +234,10 @@ def sent_events(before: Node, now: Node, after: Node) -> Events:
         sender = after
         if message.type is MessageType.VOTE_RESP and message.target != after.id:
             sender = evolve(after, vote=now.vote)
-        own = after.progress.get(after.id) if message.type is MessageType.APP else None
-        more = {} if own is None else {"match": own.match, "next": own.next}
+        own_progress = after.progress.get(after.id) if message.type is MessageType.APP else None
+        more = (
+            {} if own_progress is None else {"match": own_progress.match, "next": own_progress.next}
+        )
         events.append(node_event(name, sender, to_trace_message(message), **more))
     return tuple(events)
 

@@ -37,19 +37,19 @@ def states_by_untraced_step_count(member: Member, here: StepContext) -> Iterator
     yield [twice for once in first for twice in _states_after_untraced_step(once, here)]
 
 
-def _states_after_untraced_step(member: Member, here: StepContext) -> MemberStates:
-    yield from states_after_advance(member, here)
-    yield from states_as_pre_candidate(member, here)
-    yield from states_with_message_size_limit(member, here)
+def _states_after_untraced_step(member: Member, context: StepContext) -> MemberStates:
+    yield from states_after_advance(member, context)
+    yield from states_as_pre_candidate(member, context)
+    yield from states_with_message_size_limit(member, context)
     yield from states_after_lease_expiry(member)
-    yield from states_with_removal_step_down(member, here)
+    yield from states_with_removal_step_down(member, context)
     if member.node.role is Role.LEADER:
-        yield from states_after_transport_reports(member, here)
-        yield from states_after_compaction(member, here)
+        yield from states_after_transport_reports(member, context)
+        yield from states_after_compaction(member, context)
         yield from states_after_transfer_timeout(member)
         yield from states_during_transfer(member)
-        yield from states_after_quorum_check(member, here)
-        yield from states_with_pending_reads(member, here)
+        yield from states_after_quorum_check(member, context)
+        yield from states_with_pending_reads(member, context)
 
 
 def states_after_advance(member: Member, here: StepContext) -> MemberStates:
@@ -116,19 +116,19 @@ def states_after_transport_reports(member: Member, here: StepContext) -> MemberS
     node = member.node
     if here.event.name in ("Ready", "Advance", "BecomeFollower"):
         return
-    lost: list[MemberId] = []
+    replicating: list[MemberId] = []
     for peer, progress in _follower_progress(member):
         if progress.state is ProgressState.SNAPSHOT:
             for reject in (False, True):
                 message = Message(MessageType.SNAP_STATUS, peer, node.id, reject=reject)
                 yield deliver_message(member, message, here.dialect)[0]
         elif progress.state is ProgressState.REPLICATE:
-            lost.append(peer)
-    for peer in lost:
+            replicating.append(peer)
+    for peer in replicating:
         yield _report_unreachable(member, [peer], here)
         yield from _states_if_unreachable_earlier(member, peer)
-    if len(lost) > 1:
-        yield _report_unreachable(member, lost, here)
+    if len(replicating) > 1:
+        yield _report_unreachable(member, replicating, here)
 
 
 def _follower_progress(member: Member) -> Iterator[tuple[MemberId, Progress]]:
@@ -137,10 +137,10 @@ def _follower_progress(member: Member) -> Iterator[tuple[MemberId, Progress]]:
             yield peer, progress
 
 
-def _report_unreachable(member: Member, peers: list[MemberId], here: StepContext) -> Member:
+def _report_unreachable(member: Member, peers: list[MemberId], context: StepContext) -> Member:
     for peer in peers:
         message = Message(MessageType.UNREACHABLE, peer, member.node.id)
-        member, _ = deliver_message(member, message, here.dialect)
+        member, _ = deliver_message(member, message, context.dialect)
     return member
 
 
@@ -171,27 +171,27 @@ def states_after_compaction(member: Member, here: StepContext) -> MemberStates:
         index = max(snapshots)
         ends = {index, *(p.next for p in followers), *(p.match + 1 for p in followers)}
         ends |= {1 + previous for previous in _indexes_needed_for_append(member, here)}
-        places = [(index, end) for end in sorted(ends) if end <= index]
+        compactions = [(index, end) for end in sorted(ends) if end <= index]
     else:
         # A follower that has not been active recently is sent no snapshot.
-        places = [(p.next, p.next) for p in followers if not p.active]
+        compactions = [(p.next, p.next) for p in followers if not p.active]
         message = here.event.message
         if message is not None and here.event.name == "ReceiveAppendEntriesResponse":
             # Nor is one that has installed a snapshot that the log no longer reaches.
-            places.append((message.index + 1, message.index + 1))
-    for index, end in dict.fromkeys(places):
-        shorter = compact_log(member, Index(index), Index(end))
-        if shorter is not None and shorter.node is not member.node:
-            yield shorter
+            compactions.append((message.index + 1, message.index + 1))
+    for index, end in dict.fromkeys(compactions):
+        compacted = compact_log(member, Index(index), Index(end))
+        if compacted is not None and compacted.node is not member.node:
+            yield compacted
 
 
-def _indexes_needed_for_append(member: Member, here: StepContext) -> Iterator[Index]:
+def _indexes_needed_for_append(member: Member, context: StepContext) -> Iterator[Index]:
     """Yield the indexes that the log would need to contain to send a MsgApp instead."""
-    message = here.event.message
-    if message is None or not here.event.name.startswith("Receive"):
+    message = context.event.message
+    if message is None or not context.event.name.startswith("Receive"):
         return
-    for sent in here.network.matching(message):
-        for event in deliver_message(member, sent.message, here.dialect)[1]:
+    for sent in context.network.matching(message):
+        for event in deliver_message(member, sent.message, context.dialect)[1]:
             if event.message is not None and event.message.type == MessageType.APP.value:
                 yield event.message.index
 
@@ -217,8 +217,8 @@ def states_after_quorum_check(member: Member, here: StepContext) -> MemberStates
     """Yield the leader after a quorum check that found the quorum active."""
     node = member.node
     if node.config.check_quorum:
-        asked = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        after, events = deliver_message(member, asked, here.dialect)
+        check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
+        after, events = deliver_message(member, check, here.dialect)
         if not events and after.node is not node:
             yield after
 

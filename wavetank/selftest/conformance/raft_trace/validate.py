@@ -105,25 +105,30 @@ def _candidate_node_configs(
 def detect_tracer_dialect(events: Sequence[TracingEvent]) -> TracerDialect:
     """Return the version of the tracer that best matches the trace."""
     before: dict[MemberId, TracingEvent] = {}
-    run: dict[MemberId, list[str]] = defaultdict(list)
+    append_events: dict[MemberId, list[str]] = defaultdict(list)
     starts_with_conf: Counter[bool] = Counter()
-    each_entry = each_append = 0
+    per_entry_votes = per_append_votes = 0
     for event in events:
-        last, own = before.get(event.node), event.message
+        last, message = before.get(event.node), event.message
         if last is not None and last.name == "InitState":
             starts_with_conf[event.name == "ApplyConfChange"] += 1
         if event.name in ("ChangeConf", "Replicate"):
-            run[event.node].append(event.name)
+            append_events[event.node].append(event.name)
         else:
-            names = run.pop(event.node, [])
-            if names and last is not None and own is not None and own.source == own.target:
-                each_entry += len(names) == own.index - last.log
-                each_append += names.count("Replicate") == 1
+            names = append_events.pop(event.node, [])
+            if (
+                names
+                and last is not None
+                and message is not None
+                and message.source == message.target
+            ):
+                per_entry_votes += len(names) == message.index - last.log
+                per_append_votes += names.count("Replicate") == 1
         before[event.node] = event
     found = {event.name for event in events}
     return TracerDialect(
         starts_with_conf[True] > starts_with_conf[False],
-        each_append > each_entry,
+        per_append_votes > per_entry_votes,
         "Bootstrap" in found,
         "Advance" in found,
     )
@@ -138,16 +143,16 @@ def _validate_with_config(
 ) -> TraceResult:
     search = TraceSearch(config, detect_tracer_dialect(events))
     nodes = len({event.node for event in events})
-    most = 0
-    seen: Counter[MemberId] = Counter()
-    in_the_middle = nodes_with_unknown_logs(events)
+    peak_states = 0
+    event_counts: Counter[MemberId] = Counter()
+    with_unknown_logs = nodes_with_unknown_logs(events)
     for number, coming in enumerate(with_lookahead(events)):
         event = coming[0]
-        seen[event.node] += 1
+        event_counts[event.node] += 1
         if not search.step(coming):
             why, possible = _explain_failure(search, coming)
             outcome = TraceStatus.NOT_EXPLAINED
-            if event.node in in_the_middle and seen[event.node] > len(START_EVENTS):
+            if event.node in with_unknown_logs and event_counts[event.node] > len(START_EVENTS):
                 outcome = TraceStatus.UNDECIDED
                 why += (
                     f"; however, node {event.node} starts with a non-empty log whose terms were "
@@ -155,10 +160,19 @@ def _validate_with_config(
                 )
             seconds = perf_counter() - started
             return TraceResult(
-                outcome, file, len(events), number, nodes, most, seconds, event, possible, why
+                outcome,
+                file,
+                len(events),
+                number,
+                nodes,
+                peak_states,
+                seconds,
+                event,
+                possible,
+                why,
             )
         size = search.size
-        most = max(most, size)
+        peak_states = max(peak_states, size)
         if size > assumptions.states:
             why = f"{size:,} candidate states exceed the limit of {assumptions.states:,}"
             seconds = perf_counter() - started
@@ -168,14 +182,16 @@ def _validate_with_config(
                 len(events),
                 number,
                 nodes,
-                most,
+                peak_states,
                 seconds,
                 event,
                 (),
                 why,
             )
     seconds = perf_counter() - started
-    return TraceResult(TraceStatus.EXPLAINED, file, len(events), len(events), nodes, most, seconds)
+    return TraceResult(
+        TraceStatus.EXPLAINED, file, len(events), len(events), nodes, peak_states, seconds
+    )
 
 
 def nodes_with_unknown_logs(events: Sequence[TracingEvent]) -> set[MemberId]:
@@ -228,22 +244,22 @@ def _nearest_alternative(
         yield PossibleState(candidate.expected[0].state(), candidate.expected[0])
         return
     state = node_event(event.name, member.node).state()
-    here = search.situation(hypothesis, coming)
+    context = search.situation(hypothesis, coming)
     if event.name == "InitState":
-        found = [option.events[0] for option in restart_steps(member, here)]
+        found = [option.events[0] for option in restart_steps(member, context)]
     else:
         found = [
             option.events[0]
-            for level in states_by_untraced_step_count(member, here)
+            for level in states_by_untraced_step_count(member, context)
             for each in level
-            for option in possible_steps(each, here)
+            for option in possible_steps(each, context)
             if option.events
         ]
     if not found and event.message is not None and event.name.startswith("Receive"):
         found = [
-            node_event(event.name, member.node, shown)
-            for shown in hypothesis.network.sent
-            if (shown.type, shown.source, shown.target)
+            node_event(event.name, member.node, traced)
+            for traced in hypothesis.network.sent
+            if (traced.type, traced.source, traced.target)
             == (event.message.type, event.message.source, event.message.target)
         ]
     nearest = min(

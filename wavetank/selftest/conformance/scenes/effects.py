@@ -30,26 +30,29 @@ apply.
 
 
 def changed_fields(old: Any, new: Any) -> Iterator[str]:
-    """Yield the fields that a write has changed. A changed time is shown only as ``now``."""
+    """Yield the fields that a write has changed. A changed time is shown only as ``new_fields``."""
     if new is None:
         yield "removed"
         return
     parts = [part for part in ("metadata", "spec", "status") if old.get(part) != new.get(part)]
-    was, now = (
+    old_fields, new_fields = (
         dict(f for p in parts for f in _flatten_fields(obj.get(p), p)) for obj in (old, new)
     )
-    if was == now:
+    if old_fields == new_fields:
         yield NO_OP_WRITE
-    for path in sorted({*was, *now}):
-        before, after = _normalise_value(path, was.get(path)), _normalise_value(path, now.get(path))
+    for path in sorted({*old_fields, *new_fields}):
+        before, after = (
+            _normalise_value(path, old_fields.get(path)),
+            _normalise_value(path, new_fields.get(path)),
+        )
         if before != after and not IGNORED_FIELD_PATTERN.fullmatch(path):
             yield f"{path} = {'now' if after and 'Time' in path else after}"
 
 
 def _flatten_fields(value: Any, path: str) -> Iterator[tuple[str, Any]]:
     if isinstance(value, list):
-        by = {"conditions": "type", "volumesAttached": "name"}.get(path.rpartition(".")[2])
-        value = {each[by] if by else place: each for place, each in enumerate(value)}
+        merge_key = {"conditions": "type", "volumesAttached": "name"}.get(path.rpartition(".")[2])
+        value = {each[merge_key] if merge_key else index: each for index, each in enumerate(value)}
     if isinstance(value, dict):
         for key, each in value.items():
             yield from _flatten_fields(each, f"{path}.{key}")

@@ -50,10 +50,10 @@ class FakeApiServer(ThreadingHTTPServer):
         path, _, query = target.partition("?")
         if not (found := _API_PATH_PATTERN.match(path)):
             return 200, _api_group_discovery(path)
-        version, space, rest = found.groups()
+        version, namespace, rest = found.groups()
         if not rest:
             return 200, _api_resource_discovery(version)
-        plural, name, part, *_ = f"{rest}//".split("/")
+        plural, name, subresource, *_ = f"{rest}//".split("/")
         objects = list(self.store.objects.values())
         if version in LIST_KIND_BY_METRICS_API:
             items = metric_items(objects, rest.split("/"), query.partition("app=")[2].split("&")[0])
@@ -68,11 +68,14 @@ class FakeApiServer(ThreadingHTTPServer):
         verb = {"GET": "get" if name else "list", "DELETE": "delete", "POST": "bind"}.get(
             method, "update"
         )
-        verb, key = "status" if part == "status" else verb, f"{space}/{name}" if space else name
+        verb, key = (
+            "status" if subresource == "status" else verb,
+            f"{namespace}/{name}" if namespace else name,
+        )
         self.lock.wait_for(lambda: self.is_over or (verb, name) not in self.store.held)
-        if part == "scale":
+        if subresource == "scale":
             body = merge_patch({"spec": {"replicas": 0}}, body)
-        if method == "PATCH" or part == "scale":
+        if method == "PATCH" or subresource == "scale":
             body = merge_patch(self.store.objects.get((kind, key)), body)
         code, obj = self.store.ask(verb, kind, key, body)
         self.did = time.time()
@@ -91,7 +94,7 @@ class FakeApiServer(ThreadingHTTPServer):
                 "metadata": {"resourceVersion": str(len(self.store.events))},
                 "items": items,
             }
-        return code, _scale_subresource(obj) if part == "scale" else obj
+        return code, _scale_subresource(obj) if subresource == "scale" else obj
 
 
 def _api_group_discovery(path: str) -> Any:
@@ -137,10 +140,13 @@ def _matches_field_selector(obj: Any, query: str) -> bool:
 
 
 def _encode_response(data: Any) -> bytes:
-    def in_full(match: re.Match[str]) -> str:
+    def add_volume_prefix(match: re.Match[str]) -> str:
         return re.sub(r'"(v\d+)"', rf'"{_FIBRE_CHANNEL_PREFIX}[\1]"', match[0])
 
-    return re.sub(r'"volumes(Attached|InUse)": \[.*?\]', in_full, json.dumps(data)).encode() + b"\n"
+    return (
+        re.sub(r'"volumes(Attached|InUse)": \[.*?\]', add_volume_prefix, json.dumps(data)).encode()
+        + b"\n"
+    )
 
 
 class _ApiRequestHandler(BaseHTTPRequestHandler):
@@ -150,17 +156,17 @@ class _ApiRequestHandler(BaseHTTPRequestHandler):
         """Log nothing."""
 
     def _handle(self) -> None:
-        served, target = self.server, unquote(self.path)
+        server, target = self.server, unquote(self.path)
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         body = json.loads(re.sub(rf"{_FIBRE_CHANNEL_PREFIX}\[(\w+)\]", r"\1", sent) or "{}")
-        with suppress(OSError), served.lock:
-            served.stirred = time.time()
+        with suppress(OSError), server.lock:
+            server.stirred = time.time()
             if "watch=true" in target:
                 return self._watch(target)
-            code, answer = served.answer(self.command, target, body)
+            code, answer = server.answer(self.command, target, body)
             self._begin(code)
             self.wfile.write(_encode_response(answer))
-            served.stirred = time.time()
+            server.stirred = time.time()
         return None
 
     do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle  # noqa: N815
@@ -174,16 +180,16 @@ class _ApiRequestHandler(BaseHTTPRequestHandler):
         """Stream events until the scene ends. A list's resourceVersion is an index into the
         events.
         """
-        served, kind = self.server, KIND_BY_PLURAL.get(target.partition("?")[0].rpartition("/")[2])
+        server, kind = self.server, KIND_BY_PLURAL.get(target.partition("?")[0].rpartition("/")[2])
         position = int(re.findall(r"resourceVersion=(\d+)", target)[0])
         self._begin(200)
-        served.is_watched = True
-        while not served.is_over:
-            for type, obj, old in served.store.events[position:]:
+        server.is_watched = True
+        while not server.is_over:
+            for type, obj, old in server.store.events[position:]:
                 if obj["kind"] == kind and _matches_field_selector(obj, target):
                     self.wfile.write(_encode_response({"type": type, "object": obj}))
                 elif obj["kind"] == kind and _matches_field_selector(old, target):
                     self.wfile.write(_encode_response({"type": "DELETED", "object": old}))
-                served.stirred = time.time()
-            position = len(served.store.events)
-            served.lock.wait()
+                server.stirred = time.time()
+            position = len(server.store.events)
+            server.lock.wait()

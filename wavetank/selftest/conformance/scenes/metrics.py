@@ -39,10 +39,10 @@ def metric_items(objects: list[Any], path: list[str], app: str) -> list[Any]:
         case ["pods", "*", metric]:
             values = _pod_usage_values(objects, app, metric)
         case [plural, name, metric]:
-            such = [each for each in objects if plural.startswith(each["kind"].lower())]
+            of_kind = [each for each in objects if plural.startswith(each["kind"].lower())]
             values = {
                 k: v
-                for k, v in _annotated_values(such, LOAD_ANNOTATION_PREFIX + metric).items()
+                for k, v in _annotated_values(of_kind, LOAD_ANNOTATION_PREFIX + metric).items()
                 if k == name
             }
         case _:
@@ -70,5 +70,5 @@ def _pod_usage_values(objects: list[Any], app: str, metric: str) -> dict[str, st
     }
     load = _annotated_values(objects, LOAD_ANNOTATION_PREFIX + metric).get(app)
     share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(takes_load.values())))
-    shares = {name: f"{share * does}m" for name, does in takes_load.items() if load}
+    shares = {name: f"{share * is_serving}m" for name, is_serving in takes_load.items() if load}
     return shares | _annotated_values(pods, USAGE_ANNOTATION_PREFIX + metric)

@@ -60,7 +60,7 @@ class _RunningProgram:
     def __init__(self, served: FakeApiServer, programs: Path, scene: Any, folder: Path) -> None:
         self.served, self.last = served, ""
         self.scores: dict[str, Any] = {}
-        self.moved = time.time()
+        self.last_move_at = time.time()
         (self.port,) = free_ports(1) if scene["role"] == SCHEDULER_QUEUES_COMPONENT else (0,)
         role, config = TESTED_COMPONENTS[scene["role"]], None
         flags = [f"--master=http://127.0.0.1:{served.server_port}", *role.options]
@@ -106,21 +106,23 @@ class _RunningProgram:
         """Make a move. For ``next``, return ``after`` how many seconds the program acted again."""
         served, store, timing = self.served, self.served.store, {}
         if move[0] == "wait":
-            self.moved += move[1]
-            while time.time() < self.moved and self.process.exit_code is None:
-                yield min(time.time() + 1, self.moved)
+            self.last_move_at += move[1]
+            while time.time() < self.last_move_at and self.process.exit_code is None:
+                yield min(time.time() + 1, self.last_move_at)
         elif move[0] == "next":
-            done, did = len(store.done), served.did
-            while len(store.done) == done and time.time() < did + move[1]:
+            effect_count, last_action_at = len(store.done), served.did
+            while len(store.done) == effect_count and time.time() < last_action_at + move[1]:
                 if self.process.exit_code is not None:
                     break
                 yield time.time() + 0.1
-            timing["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
-            store.now, self.moved = int(served.did), served.did
+            timing["after"] = (
+                round(served.did - last_action_at, 1) if len(store.done) > effect_count else move[1]
+            )
+            store.now, self.last_move_at = int(served.did), served.did
         with served.lock:
             store.move(move)
             served.stirred = time.time()
-            self.moved = self.moved if move[0] in ("wait", "next") else served.stirred
+            self.last_move_at = self.last_move_at if move[0] in ("wait", "next") else served.stirred
             served.lock.notify_all()
         yield from self.settle()
         return timing
@@ -132,8 +134,8 @@ def record_scenes(programs: Path, scenes: Sequence[Any]) -> Generator[Any, None,
         programs, *sorted({TESTED_COMPONENTS[each["role"]].program for each in scenes})
     )
     scripts = [
-        (time.time() + place * START_INTERVAL, _record_scene_steps(programs, scene))
-        for place, scene in enumerate(scenes)
+        (time.time() + index * START_INTERVAL, _record_scene_steps(programs, scene))
+        for index, scene in enumerate(scenes)
     ]
     with closing(run_timed_coroutines(scripts, max_concurrent=MAX_CONCURRENT)) as steps:
         yield from filter(None, steps)
@@ -149,15 +151,15 @@ def _record_scene_steps(programs: Path, scene: Any) -> TimedCoroutine:
     store, lines = SceneStore(int(time.time())), []
     for move in scene["lines"][0]["moves"]:
         store.move(move)
-    with TemporaryDirectory() as folder, ExitStack() as ending:
-        ending.enter_context(serve_in_thread(served := FakeApiServer(store)))
-        ending.callback(_end_watches, served)
-        take = _RunningProgram(served, programs, scene, Path(folder))
-        ending.enter_context(take.process)
+    with TemporaryDirectory() as folder, ExitStack() as cleanup:
+        cleanup.enter_context(serve_in_thread(server := FakeApiServer(store)))
+        cleanup.callback(_end_watches, server)
+        program = _RunningProgram(server, programs, scene, Path(folder))
+        cleanup.enter_context(program.process)
         try:
-            yield from take.settle(STARTUP_QUIET_SECONDS)
+            yield from program.settle(STARTUP_QUIET_SECONDS)
         except BadInput:
-            if not re.search("Invalid value|Required value|initializing profiles", take.last):
+            if not re.search("Invalid value|Required value|initializing profiles", program.last):
                 raise
             return scene | {"lines": [scene["lines"][0] | {"done": [INVALID_CONFIG_MESSAGE]}]}
         evaluated: set[tuple[str, ...]] = set()
@@ -165,32 +167,37 @@ def _record_scene_steps(programs: Path, scene: Any) -> TimedCoroutine:
             timing = {}
             for move in line["moves"]:
                 if number or move[0] == "next":
-                    timing = yield from take.play(move)
-            with served.lock:
-                done = sort_effects(with_scheduler_scores(store.done, take.scores))
-                store.done, take.scores = [], {}
-            counted = _read_scheduler_metrics(take.port, folder, evaluated) if take.port else {}
-            lines.append(line | counted | {"done": done} | (timing if number else {}))
+                    timing = yield from program.play(move)
+            with server.lock:
+                done = sort_effects(with_scheduler_scores(store.done, program.scores))
+                store.done, program.scores = [], {}
+            metrics = (
+                _read_scheduler_metrics(program.port, folder, evaluated) if program.port else {}
+            )
+            lines.append(line | metrics | {"done": done} | (timing if number else {}))
     return scene | {"lines": lines}
 
 
 def _read_scheduler_metrics(
     port: int, folder: str, evaluated: set[tuple[str, ...]]
 ) -> dict[str, Any]:
-    """Return the pods in each of the ``queues``, and the plugins run (``asked``) since the previous
+    """Return the pods in each of the ``queues``, and the plugins run (``plugins_run``) since the
+    previous
     call.
     """
-    with closing(RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()) as asking:
-        asking.request("GET", "/metrics")
-        text = asking.getresponse().read().decode()
+    with closing(
+        RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()
+    ) as connection:
+        connection.request("GET", "/metrics")
+        text = connection.getresponse().read().decode()
     found = re.findall(r'scheduler_pending_pods\{queue="(\w+)"\} ([1-9]\d*)', text)
     new = set(_PLUGIN_EVALUATION_PATTERN.findall(text)) - evaluated
     evaluated |= new
-    asked = {f"{point} {plugin}" for point, plugin, _ in new}.difference(ALWAYS_RUN_PLUGINS)
-    return {"queues": {name: int(count) for name, count in found}, "asked": sorted(asked)}
+    plugins_run = {f"{point} {plugin}" for point, plugin, _ in new}.difference(ALWAYS_RUN_PLUGINS)
+    return {"queues": {name: int(count) for name, count in found}, "asked": sorted(plugins_run)}
 
 
-def _end_watches(served: FakeApiServer) -> None:
-    with served.lock:
-        served.is_over = True
-        served.lock.notify_all()
+def _end_watches(server: FakeApiServer) -> None:
+    with server.lock:
+        server.is_over = True
+        server.lock.notify_all()

@@ -68,26 +68,28 @@ class _SceneReplay:
             (*self.controller.kinds, *self.controller.may_watch), InformerCache()
         )
         self.asked: list[str] = []
-        self._heard = 0
-        self._plain: Any = self.controller.start
-        memory = self._plain
+        self._events_received = 0
+        self._configured_memory: Any = self.controller.start
+        memory = self._configured_memory
         if self.controller.configured is not None:
-            said = (parse_scheduler_config(scene["config"], "config"),) if scene["config"] else ()
-            self._plain = self.controller.configured(KubeConfig(schedulers=said))
-            notes = Plugin("Notes", score=self._note_scores)
+            schedulers = (
+                (parse_scheduler_config(scene["config"], "config"),) if scene["config"] else ()
+            )
+            self._configured_memory = self.controller.configured(KubeConfig(schedulers=schedulers))
+            score_recorder = Plugin("Notes", score=self._record_scores)
             is_scored = any(" on " in each for line in scene["lines"] for each in line["done"])
-            memory = evolve(self._plain, plugins=(notes,) if is_scored else ())
+            memory = evolve(self._configured_memory, plugins=(score_recorder,) if is_scored else ())
         self.process = Process(self.controller.name, memory)
 
-    def _note_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
-        profile = profile_for_pod(self._plain, pod)
+    def _record_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
+        profile = profile_for_pod(self._configured_memory, pod)
         assert profile is not None
         self.scores[pod.metadata.name] = profile.weighed(pod, nodes, snapshot)
-        asked = {
+        plugin_names = {
             f"Filter {plugin.name}" for plugin, *_ in run_pre_filter_plugins(profile, pod, snapshot)
         }
-        asked |= {f"Score {name}" for name, _ in profile.scores(pod, nodes, snapshot)}
-        self.asked = sorted(asked.difference(ALWAYS_RUN_PLUGINS))
+        plugin_names |= {f"Score {name}" for name, _ in profile.scores(pod, nodes, snapshot)}
+        self.asked = sorted(plugin_names.difference(ALWAYS_RUN_PLUGINS))
 
     @property
     def _view(self) -> View:
@@ -108,7 +110,7 @@ class _SceneReplay:
         """Run the process until it can only wait."""
         for _ in range(MAX_STEPS_PER_SECOND):
             self._receive()
-            if not self._is_answered():
+            if not self._answer_one_request():
                 if why_not_reconcile(self.controller, self.process):
                     return
                 self._reconcile()
@@ -116,25 +118,32 @@ class _SceneReplay:
 
     def queues(self) -> dict[str, int]:
         """Return the number of pods in each of a scheduler's queues."""
-        where = (pod_queue_state(self.process, self._view, pod) for pod in self._view.list(Pod))
-        return dict(Counter(sorted(e for e in where if e not in ("", "waiting", "binding"))))
+        queue_names = (
+            pod_queue_state(self.process, self._view, pod) for pod in self._view.list(Pod)
+        )
+        return dict(Counter(sorted(e for e in queue_names if e not in ("", "waiting", "binding"))))
 
     def _reconcile(self) -> None:
-        was = self.process.memory
+        old_memory = self.process.memory
         stepped = reconcile_queued_key(
             self.controller, self.process, ProcessEnvironment(self._view)
         )
-        self.process, now = stepped.process, stepped.process.memory
+        self.process, new_memory = stepped.process, stepped.process.memory
         if self.controller.configured is not None:
             began: Any = stepped.observed[0]
-            had, has = was.assumed.get(began.key), now.assumed.get(began.key)
-            has_failed = now.failed.get(began.key) is not was.failed.get(began.key)
-            is_new = had is None or had.uid != getattr(has or now.failed.get(began.key), "uid", "")
-            if is_new and (has or has_failed):
+            assumed_before, assumed_after = (
+                old_memory.assumed.get(began.key),
+                new_memory.assumed.get(began.key),
+            )
+            has_failed = new_memory.failed.get(began.key) is not old_memory.failed.get(began.key)
+            is_new = assumed_before is None or assumed_before.uid != getattr(
+                assumed_after or new_memory.failed.get(began.key), "uid", ""
+            )
+            if is_new and (assumed_after or has_failed):
                 self.store.done.append(CYCLE + began.key.rpartition("/")[2])
 
     def _receive(self) -> None:
-        for type, data, _ in self.store.events[self._heard :]:
+        for type, data, _ in self.store.events[self._events_received :]:
             if (cache := self._caches.get(data["kind"])) is not None:
                 obj, version = _decode_store_response(data)
                 key = key_of(obj)
@@ -147,9 +156,10 @@ class _SceneReplay:
                 self.process = run_event_handlers(
                     self.controller, self.process, self._view, (event,)
                 )
-        self._heard = len(self.store.events)
+        self._events_received = len(self.store.events)
 
-    def _is_answered(self) -> bool:
+    def _answer_one_request(self) -> bool:
+        """Answer the first pending request that is not held. Return whether there was one."""
         for number, running in self.process.running.items():
             (kind, key), (verb, body) = (
                 requests.request_target(running.request),
@@ -170,7 +180,8 @@ class _SceneReplay:
 def _decode_store_response(data: Any) -> tuple[Any, int]:
     if isinstance(data, list):
         return tuple(
-            KeyValue("", obj, at, at, 1) for obj, at in map(_decode_store_response, data)
+            KeyValue("", obj, revision, revision, 1)
+            for obj, revision in map(_decode_store_response, data)
         ), 0
     obj = decode_object(merge_patch(data, {"metadata": {"resourceVersion": None}}))
     return obj, int(data["metadata"]["resourceVersion"])
@@ -200,7 +211,7 @@ def differences(scene: Any) -> Iterator[str]:
     The model may omit a read or a no-op write, but must not add one.
     """
     try:
-        player, late = _SceneReplay(scene), TESTED_COMPONENTS[scene["role"]].late
+        replay, late = _SceneReplay(scene), TESTED_COMPONENTS[scene["role"]].late
     except BadInput as error:
         if scene["lines"][0]["done"] != [INVALID_CONFIG_MESSAGE]:
             yield f"{scene['name']}\n+{INVALID_CONFIG_MESSAGE}: {error}"
@@ -208,19 +219,19 @@ def differences(scene: Any) -> Iterator[str]:
     for number, line in enumerate(scene["lines"]):
         waited = 0
         for move in line["moves"]:
-            player.store.move(move)
+            replay.store.move(move)
             if number:  # the first line's objects exist before the program starts
-                player.settle()
+                replay.settle()
                 if move[0] in ("wait", "next"):
-                    waited = player.wait(move[1], until_done=move[0] == "next")
-        player.settle()
+                    waited = replay.wait(move[1], until_done=move[0] == "next")
+        replay.settle()
         actual, expected = (
-            sort_effects(with_scheduler_scores(player.store.done, player.scores)),
+            sort_effects(with_scheduler_scores(replay.store.done, replay.scores)),
             line["done"],
         )
-        if player.scores and "asked" in line:
-            actual, expected = actual + player.asked, expected + line["asked"]
-        player.store.done, player.scores = [], {}
+        if replay.scores and "asked" in line:
+            actual, expected = actual + replay.asked, expected + line["asked"]
+        replay.store.done, replay.scores = [], {}
         omitted = Counter(
             each for each in expected if each.endswith((NO_OP_WRITE, READ))
         ) - Counter(actual)
@@ -229,7 +240,7 @@ def differences(scene: Any) -> Iterator[str]:
             expected.remove(each)
         if "queues" in line:
             actual, expected = (
-                [*actual, f"queues {player.queues()}"],
+                [*actual, f"queues {replay.queues()}"],
                 [*expected, f"queues {line['queues']}"],
             )
         if not -EARLY_TOLERANCE_SECONDS <= line.get("after", waited) - waited <= late:
@@ -238,5 +249,5 @@ def differences(scene: Any) -> Iterator[str]:
                 [*expected, f"after {line['after']} s"],
             )
         if actual != expected:
-            other = (e for e in list(unified_diff(expected, actual, n=0))[2:] if e[0] != "@")
-            yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *other))
+            diff_lines = (e for e in list(unified_diff(expected, actual, n=0))[2:] if e[0] != "@")
+            yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *diff_lines))

@@ -69,8 +69,8 @@ def parse_scene(text: str, where: str) -> dict[str, Any]:
     parsed = []
     for number, line in enumerate(lines, 1):
         stored = ";".join(map(_move_in_stored_words, line.split(";")))
-        moves = list(_parse_steps(line, existing))
-        for word in (move[0] for move in moves if not _is_valid_step(move)):
+        moves = list(_parse_moves(line, existing))
+        for word in (move[0] for move in moves if not _is_valid_move(move)):
             hint = unknown_command_hint(Notation.SCENE, word, ("next", "replace"))
             raise BadInput(f"{where}, line {number}: invalid move in {short_repr(line)}{hint}")
         parsed.append({"said": stored, "moves": moves})
@@ -85,33 +85,33 @@ def _move_in_stored_words(move: str) -> str:
     )
 
 
-def _parse_steps(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
-    known = _load_yaml("words")
+def _parse_moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
+    macros = _load_yaml("words")
     for move in line.split(";"):
         first, *words = _move_in_stored_words(move).split()
         if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
             for number in range(int(numbers[1]), int(numbers[2]) + 1):
-                yield from _parse_steps(
+                yield from _parse_moves(
                     move.replace(numbers[0], "#").replace("#", str(number)), existing
                 )
-        elif first in known["moves"]:
-            yield from _parse_steps(known["moves"][first].replace("$", " ".join(words)), existing)
-        elif first in known:
-            kind, name = known["kinds"].get(first, first), words.pop(0)
+        elif first in macros["moves"]:
+            yield from _parse_moves(macros["moves"][first].replace("$", " ".join(words)), existing)
+        elif first in macros:
+            kind, name = macros["kinds"].get(first, first), words.pop(0)
             start = [] if (kind, name) in existing else ["new"]
             existing.add((kind, name))
             yield ["put", kind, name, _expand_macros(first, name.rpartition("/")[2], start + words)]
         else:
-            words = [known["kinds"].get(each, each) for each in words]
+            words = [macros["kinds"].get(each, each) for each in words]
             if first in ("delete", "replace"):
                 existing.discard((words[0], words[1]))
             yield [first, *(int(each) if each.isdecimal() else each for each in words)]
 
 
 def _expand_macros(kind: str, name: str, words: list[str]) -> Any:
-    known, found = _load_yaml("words")["any"] | _load_yaml("words")[kind], dict[str, Any]()
+    macros, found = _load_yaml("words")["any"] | _load_yaml("words")[kind], dict[str, Any]()
     for word, _, values in (each.partition("=") for each in words):
-        text = known[word].replace("$0", name)
+        text = macros[word].replace("$0", name)
         for number, value in enumerate([*values.split(":"), "", "", ""], 1):
             text = text.replace(f"${number}", value)
         for path, value in json.loads(_shorthand_to_json(text)).items():
@@ -146,12 +146,12 @@ def read_scenes(path: Path) -> Iterator[Any]:
 def _is_valid_recorded_line(line: Any) -> bool:
     match line:
         case {"said": str(), "moves": [*moves], "done": [*done]}:
-            return all(isinstance(each, str) for each in done) and all(map(_is_valid_step, moves))
+            return all(isinstance(each, str) for each in done) and all(map(_is_valid_move, moves))
         case _:
             return False
 
 
-def _is_valid_step(move: Any) -> bool:
+def _is_valid_move(move: Any) -> bool:
     match move:
         case ["put", str(kind), str(), {}] | ["delete" | "replace", str(kind), str()]:
             return kind in KINDS

@@ -26,15 +26,16 @@ def merge_patch(old: Any, new: Any, key: str = "", *, is_patch: bool = False) ->
     concatenated.
     """
     if isinstance(new, dict):
-        both = dict(old or {})
+        merged = dict(old or {})
         for name, value in new.items():
-            both[name] = merge_patch(both.get(name), value, name, is_patch=is_patch)
-        return {k: v for k, v in both.items() if (is_patch or v is not None) and k[0] != "$"}
+            merged[name] = merge_patch(merged.get(name), value, name, is_patch=is_patch)
+        return {k: v for k, v in merged.items() if (is_patch or v is not None) and k[0] != "$"}
     if isinstance(new, list) and key in MERGE_KEYS:
-        was, now = (
-            {e.get(MERGE_KEYS[key], str(n)): e for n, e in enumerate(of or ())} for of in (old, new)
+        old_items, new_items = (
+            {e.get(MERGE_KEYS[key], str(n)): e for n, e in enumerate(items or ())}
+            for items in (old, new)
         )
-        return list(merge_patch(was, now, is_patch=is_patch).values())
+        return list(merge_patch(old_items, new_items, is_patch=is_patch).values())
     return old + new if is_patch and isinstance(old, list) and new else new
 
 
@@ -66,7 +67,7 @@ class SceneStore:
         """
         match move:
             case ["put", kind, name, fields]:
-                self._put(kind, _object_key(kind, name), self._dated(fields))
+                self._put(kind, _object_key(kind, name), self._resolve_times(fields))
             case ["delete", kind, name]:
                 self._set(kind, _object_key(kind, name), None)
             case ["replace", kind, name]:
@@ -92,7 +93,9 @@ class SceneStore:
             return codes.pop(0), None
         if verb == "list":
             return 200, [
-                obj for (of, at), obj in self.objects.items() if of == kind and at.startswith(key)
+                obj
+                for (obj_kind, obj_key), obj in self.objects.items()
+                if obj_kind == kind and obj_key.startswith(key)
             ]
         if verb == "get" and kind == "Deployment":
             self.done.append(f"{kind} {name} {READ}")
@@ -121,23 +124,27 @@ class SceneStore:
         if verb == "bind":
             return merge_patch(old, {"spec": {"nodeName": body["target"]["name"]}})
         if verb == "delete":
-            stays = old["spec"].get("nodeName") or old["metadata"].get("finalizers")
-            since = {"metadata": {"deletionTimestamp": format_time(self.now)}}
-            return merge_patch(since, old) if stays else None
-        about = body["metadata"]
-        is_free = about.get("deletionTimestamp") and not about.get("finalizers")
-        return None if is_free else old | {"metadata": about, "spec": body["spec"]}
+            is_graceful = old["spec"].get("nodeName") or old["metadata"].get("finalizers")
+            deletion_mark = {"metadata": {"deletionTimestamp": format_time(self.now)}}
+            return merge_patch(deletion_mark, old) if is_graceful else None
+        metadata = body["metadata"]
+        is_finalized = metadata.get("deletionTimestamp") and not metadata.get("finalizers")
+        return None if is_finalized else old | {"metadata": metadata, "spec": body["spec"]}
 
     def _put(self, kind: str, key: str, fields: Any) -> None:
         old = self.objects.get((kind, key))
         if old is None or (kind, key) in self._replaced:
             self._replaced.discard((kind, key))
-            space, _, name = key.rpartition("/")
+            namespace, _, name = key.rpartition("/")
             uids = {obj["metadata"]["uid"] for _, obj, _ in self.events}
-            uid = next(it for n in range(len(uids) + 1) if (it := f"{name}-{n + 1}") not in uids)
-            about = {"name": name, "namespace": space or None, "uid": uid}
+            uid = next(
+                candidate
+                for n in range(len(uids) + 1)
+                if (candidate := f"{name}-{n + 1}") not in uids
+            )
+            metadata = {"name": name, "namespace": namespace or None, "uid": uid}
             old = merge_patch(
-                {"apiVersion": KINDS[kind].api_version, "kind": kind}, {"metadata": about}
+                {"apiVersion": KINDS[kind].api_version, "kind": kind}, {"metadata": metadata}
             )
         self._set(kind, key, merge_patch(old, fields))
 
@@ -153,11 +160,11 @@ class SceneStore:
         type = "DELETED" if new is None else "MODIFIED" if old else "ADDED"
         self._lagging.get(kind, self.events).append((type, versioned, old))
 
-    def _dated(self, value: Any) -> Any:
+    def _resolve_times(self, value: Any) -> Any:
         if isinstance(value, dict):
-            return {key: self._dated(each) for key, each in value.items()}
+            return {key: self._resolve_times(each) for key, each in value.items()}
         if isinstance(value, list):
-            return list(map(self._dated, value))
+            return list(map(self._resolve_times, value))
         found = _RELATIVE_TIME_PATTERN.fullmatch(value) if isinstance(value, str) else None
         return format_time(self.now + int(found[1])) if found else value
 

@@ -125,15 +125,17 @@ def count_by_plugin(outcomes: Iterable[DecisionResult]) -> dict[str, PluginCount
     """Count the results by plugin (``Filter NodePorts``, ``Score ImageLocality``) and by final
     decision.
     """
-    same: Counter[str] = Counter()
-    other: Counter[str] = Counter()
+    agreeing: Counter[str] = Counter()
+    differing: Counter[str] = Counter()
     for outcome in outcomes:
         actual, expected = _plugin_results(outcome.decided), _plugin_results(outcome.expected)
-        for (what, of), result in {**actual, **expected}.items():
-            agrees = actual.get((what, of)) == expected.get((what, of)) == result
-            (same if agrees else other)[what] += 1
-    names = sorted({*same, *other}, key=lambda name: (name.partition(" ")[0] != "Filter", name))
-    return {name: PluginCounts(same[name], other[name]) for name in names}
+        for (plugin, node), result in {**actual, **expected}.items():
+            agrees = actual.get((plugin, node)) == expected.get((plugin, node)) == result
+            (agreeing if agrees else differing)[plugin] += 1
+    names = sorted(
+        {*agreeing, *differing}, key=lambda name: (name.partition(" ")[0] != "Filter", name)
+    )
+    return {name: PluginCounts(agreeing[name], differing[name]) for name in names}
 
 
 def _plugin_results(decision: Any) -> dict[tuple[str, str], Any]:
@@ -148,6 +150,6 @@ def _plugin_results(decision: Any) -> dict[tuple[str, str], Any]:
     for node, points in decision.get("scores", {}).items():
         for plugin, score in points.items():
             results[f"Score {plugin}", node] = score
-    for what, chosen in (decision.get("preemption") or {}).items():
-        results[f"preemption: {what}", ""] = chosen
+    for field_name, chosen in (decision.get("preemption") or {}).items():
+        results[f"preemption: {field_name}", ""] = chosen
     return results

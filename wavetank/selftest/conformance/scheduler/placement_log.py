@@ -64,8 +64,10 @@ def _compare_decision(real: Any, pod: Any, profile: Any, snapshot: Any) -> Itera
     elif not fitting and not real["message"].startswith(format_fit_error(refusals)):
         yield f"{name}: recorded: {real['message']}\n  model: {format_fit_error(refusals)}"
     elif not fitting:
-        hopeless = re.findall(r"(\d+) Preemption is not helpful", real["message"])
-        if sum(map(int, hopeless)) != sum(each.unresolvable for each in refusals.values()):
+        unresolvable_counts = re.findall(r"(\d+) Preemption is not helpful", real["message"])
+        if sum(map(int, unresolvable_counts)) != sum(
+            each.unresolvable for each in refusals.values()
+        ):
             yield (
                 f"{name}: the model's filter status codes differ from the recorded ones: "
                 f"{real['message']}"

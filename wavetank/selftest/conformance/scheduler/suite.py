@@ -44,11 +44,11 @@ class SchedulerSuite(ControllersSuite):
 
     def read(self, path: Path) -> Iterator[DecisionCase]:
         for number, data in read_json_lines(path, "one recorded decision"):
-            at = f"{path}:{number}"
+            location = f"{path}:{number}"
             if isinstance(data, dict) and RECORDING_FIELDS.issubset(data):
-                yield DecisionCase(_PLACEMENT_LOG_DECISION, str(number), at, data, [])
+                yield DecisionCase(_PLACEMENT_LOG_DECISION, str(number), location, data, [])
             else:
-                yield parse_case(data, at, number, self.recordings)
+                yield parse_case(data, location, number, self.recordings)
 
     def run(self, case: DecisionCase) -> list[DecisionResult]:
         if case.recording != _PLACEMENT_LOG_DECISION:
@@ -61,8 +61,8 @@ class SchedulerSuite(ControllersSuite):
                 for real, found in differences_by_decision(case.given)
             ]
         except (LookupError, TypeError, ValueError, AttributeError) as error:
-            what = f"{type(error).__name__}: {error}"
-            raise BadInput(f"{case.at}: not a valid scheduler log ({what})") from error
+            cause = f"{type(error).__name__}: {error}"
+            raise BadInput(f"{case.at}: not a valid scheduler log ({cause})") from error
 
     def count(self, results: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
         return rows_by_plugin(

@@ -166,16 +166,19 @@ def _random_field_value(random: Random, old: Any, field: FieldSchema, key: str) 
     return random.choice((old.swapcase(), old.title(), f"{old} ", f"{old}2", f"{old}."))
 
 
-def _random_field_edit(random: Random, obj: Any, path: FieldPath, name: str, key: str) -> FieldEdit:
-    old, at, choice = value_at_path(obj, path).get(key), [*path, key], random.random()
+def _random_field_edit(
+    random: Random, obj: Any, path: FieldPath, struct: str, key: str
+) -> FieldEdit:
+    old, field_path, choice = value_at_path(obj, path).get(key), [*path, key], random.random()
+    # Occasionally set null, remove the field or use another object's value; mostly draw a new one.
     if choice < 0.05:
-        return [at, None]
+        return [field_path, None]
     if choice < 0.15 and old is not None:
-        return [at]
-    others = [each for each in _example_values_by_field().get((name, key), ()) if each != old]
+        return [field_path]
+    others = [each for each in _example_values_by_field().get((struct, key), ()) if each != old]
     if choice > 0.85 and others:
-        return [at, random.choice(others)]
-    return [at, _random_field_value(random, old, struct_fields(name)[key], key)]
+        return [field_path, random.choice(others)]
+    return [field_path, _random_field_value(random, old, struct_fields(struct)[key], key)]
 
 
 def generate_mutations(obj: Any, random: Random, rounds: int) -> list[list[FieldEdit]]:
@@ -183,16 +186,20 @@ def generate_mutations(obj: Any, random: Random, rounds: int) -> list[list[Field
 
     A field of a struct that occurs several times is mutated in a random one of them.
     """
-    places: dict[tuple[str, str], list[FieldPath]] = {}
-    for path, name, key in _walk_schema_fields(obj):
-        places.setdefault((name, key), []).append(path)
+    paths_by_field: dict[tuple[str, str], list[FieldPath]] = {}
+    for path, struct, key in _walk_schema_fields(obj):
+        paths_by_field.setdefault((struct, key), []).append(path)
     found: dict[str, list[FieldEdit]] = {"": []}
-    for (name, key), paths in [*places.items()] * rounds:
+    for (struct, key), paths in [*paths_by_field.items()] * rounds:
         path = random.choice(paths)
-        edits = [_random_field_edit(random, obj, path, name, key)]
-        siblings = [k for (n, k), at in places.items() if n == name and k != key and path in at]
+        edits = [_random_field_edit(random, obj, path, struct, key)]
+        siblings = [
+            k
+            for (n, k), field_paths in paths_by_field.items()
+            if n == struct and k != key and path in field_paths
+        ]
         if siblings and random.random() < SIBLING_MUTATION_SHARE:
-            edits.append(_random_field_edit(random, obj, path, name, random.choice(siblings)))
+            edits.append(_random_field_edit(random, obj, path, struct, random.choice(siblings)))
         found[repr(edits)] = edits
     return list(found.values())
 

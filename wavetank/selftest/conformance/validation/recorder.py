@@ -35,8 +35,10 @@ def record_mutations(
     binary: str, etcd: str | None, seed: int, rounds: int
 ) -> Generator[dict[str, Any], None, None]:
     """Yield one line of a recording for each valid object."""
-    off = re.findall(r"(\w+)=true\|false \(\w+ - default=false", run_program(binary, "--help"))
-    gates = [gate for gate in off if gate in FEATURE_GATES.keys() - DISABLED_BY_DEFAULT]
+    off_by_default = re.findall(
+        r"(\w+)=true\|false \(\w+ - default=false", run_program(binary, "--help")
+    )
+    gates = [gate for gate in off_by_default if gate in FEATURE_GATES.keys() - DISABLED_BY_DEFAULT]
     flags = (f"--feature-gates={gate}=true" for gate in gates)
     with (
         run_api_server(binary, etcd, *flags, plugins=DISABLED_ADMISSION_PLUGINS) as server,

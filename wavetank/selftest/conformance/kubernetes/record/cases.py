@@ -100,6 +100,8 @@ _STEP_KEYWORDS = (
 
 @frozen
 class _EachTag:
+    """An ``!each`` tag: the step is repeated for each of its ``among``."""
+
     among: list[Any]
 
 
@@ -137,12 +139,12 @@ def read_cases(path: Path) -> dict[str, list[list[Any]]]:
                 "list of requests as the value"
             )
         if name != "parts":
-            every = (each for step in steps for each in _expand_each_tags(step))
-            cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in every]
+            expanded = (each for step in steps for each in _expand_each_tags(step))
+            cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in expanded]
     return cases
 
 
-def _parse_step(data: Any, at: str) -> list[Any]:
+def _parse_step(data: Any, location: str) -> list[Any]:
     step = data if isinstance(data, list) else [data]
     line = step[0] if 1 <= len(step) <= 3 else None
     if isinstance(line, list):
@@ -154,21 +156,22 @@ def _parse_step(data: Any, at: str) -> list[Any]:
             line = line.split()[0]
         case ["hold", *_] | ["release", _, *_]:
             raise BadInput(
-                f"{at}: expected `hold caches` or `release caches`, found {short_repr(written)}; "
+                f"{location}: expected `hold caches` or "
+                f"`release caches`, found {short_repr(written)}; "
                 "`suspend_handler TEXT` pauses a request until `release`"
             )
         case ["WAIT", _, *_] | ["jump", *_] if not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
             raise BadInput(
-                f"{at}: expected jump and a number of seconds, found {short_repr(written)}"
+                f"{location}: expected jump and a number of seconds, found {short_repr(written)}"
             )
     if not (line in _STEP_KEYWORDS or re.match(r"[A-Z]+ \S", line)):
         word = line.partition(" ")[0]
         hint = word and unknown_command_hint(Notation.CASE, word, (*_STEP_KEYWORDS, "AS", "OPEN"))
         raise BadInput(
-            f"{at}: expected [METHOD target, body, type], found {short_repr(data)}{hint}"
+            f"{location}: expected [METHOD target, body, type], found {short_repr(data)}{hint}"
         )
     if line.startswith("PLUGINS"):
-        parse_admission_plugins(line.partition(" ")[2], at)
+        parse_admission_plugins(line.partition(" ")[2], location)
     return [line, *step[1:]]
 
 
@@ -202,26 +205,26 @@ def needs_etcd_proxy(cases: dict[str, list[list[Any]]]) -> bool:
 
 def record_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
     """Run the cases and yield a line of a recording for each."""
-    with serve_webhooks(server) as words:
+    with serve_webhooks(server) as placeholders:
         yield from encode_sequences(
-            server, (_run_case(server, name, cases[name], words) for name in cases)
+            server, (_run_case(server, name, cases[name], placeholders) for name in cases)
         )
 
 
 def _run_case(
-    server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]
+    server: RealApiServer, name: str, steps: list[list[Any]], placeholders: dict[str, str]
 ) -> SequenceRecorder:
-    tape = SequenceRecorder(server, name, managed=["MANAGED"] in steps)
-    tape.keeps_warnings = ["WARNINGS"] in steps
+    recorder = SequenceRecorder(server, name, managed=["MANAGED"] in steps)
+    recorder.keeps_warnings = ["WARNINGS"] in steps
     responses: dict[str, Any] = {}
-    proxy, key, held = server.proxy, "", Thread()
+    proxy, hold_key, held_request = server.proxy, "", Thread()
     for step in steps:
         text = _REPEATED_TEXT_PATTERN.sub(
             lambda found: found[1] * int(found[2]), json.dumps(step, default=str)
         )
-        for word, value in (words | {"NAMESPACE": name}).items():
+        for word, value in (placeholders | {"NAMESPACE": name}).items():
             text = text.replace(word, value)
-        line, *more = json.loads(
+        line, *arguments = json.loads(
             _RESPONSE_FIELD_PATTERN.sub(
                 lambda found: _earlier_response_field(responses, found), text
             )
@@ -233,72 +236,76 @@ def _run_case(
             time.sleep(float(target or 0.3))
         elif word == NEXT_SECOND_STEP:
             time.sleep(1.1)
-            tape.note(word)
+            recorder.note(word)
         elif word == "OTHERS":
-            tape.let_others_write()
+            recorder.let_others_write()
         elif word == HOLD:
-            key = target
-        elif word == RELEASE and held.is_alive():
-            tape.note(word)
+            hold_key = target
+        elif word == RELEASE and held_request.is_alive():
+            recorder.note(word)
             proxy.may_write.set()
-            held.join()
+            held_request.join()
         elif word in (LAG, FOLLOW):
             proxy.may_follow.set()
             time.sleep(0.3)
             if word == LAG:
                 proxy.may_follow.clear()
-            tape.note(word)
+            recorder.note(word)
         elif word in (COMPACT, TYPED):
             if word == COMPACT:
-                proxy.compact(tape.revision())
-            tape.note(word)
-        elif key:
-            held, key = _start_held_request(tape, key, line, *more), ""
+                proxy.compact(recorder.revision())
+            recorder.note(word)
+        elif hold_key:
+            held_request, hold_key = _start_held_request(recorder, hold_key, line, *arguments), ""
         elif word not in _STEP_KEYWORDS:
-            responses["last"] = _send_step(tape, line, *more)
-    return tape
+            responses["last"] = _send_step(recorder, line, *arguments)
+    return recorder
 
 
-def _send_step(tape: SequenceRecorder, line: str, *more: Any) -> Any:
+def _send_step(recorder: SequenceRecorder, line: str, *arguments: Any) -> Any:
     word, _, target = line.partition(" ")
     if word != "EDIT":
-        return send_request_line(tape, line, *more)
-    found = tape.unrecorded(
-        "GET", resolve_request_path(tape, target.partition("?")[0].removesuffix("/finalize"))
+        return send_request_line(recorder, line, *arguments)
+    found = recorder.unrecorded(
+        "GET", resolve_request_path(recorder, target.partition("?")[0].removesuffix("/finalize"))
     )[1]
     return send_request_line(
-        tape, f"PUT {target}", _apply_edit(strip_server_fields(found), *more[:1])
+        recorder, f"PUT {target}", _apply_edit(strip_server_fields(found), *arguments[:1])
     )
 
 
-def _start_held_request(tape: SequenceRecorder, key: str, *request: Any) -> Thread:
+def _start_held_request(recorder: SequenceRecorder, key: str, *request: Any) -> Thread:
     """Start a client thread, and wait until its request is held before writing ``key`` or is
     complete.
     """
-    proxy, client = tape.server.proxy, Thread(target=_send_step, args=(tape.beside(), *request))
+    proxy, client = (
+        recorder.server.proxy,
+        Thread(target=_send_step, args=(recorder.beside(), *request)),
+    )
     proxy.may_write.clear()
     proxy.is_holding.clear()
     proxy.wanted = key.encode()
     client.start()
     while client.is_alive():
         if proxy.is_holding.wait(0.05):
-            tape.note(HOLD, key)
+            recorder.note(HOLD, key)
             break
     proxy.wanted = b""
     return client
 
 
-def _earlier_response_field(responses: dict[str, Any], found: re.Match[str]) -> str:
+def _earlier_response_field(responses: dict[str, Any], match: re.Match[str]) -> str:
     """Return a field of an earlier response, or "" if it is absent."""
-    value, path = responses.get(found[1]), found[2][1:]
+    value, path = responses.get(match[1]), match[2][1:]
     for key in _FIELD_ABBREVIATIONS.get(path, path).split("."):
         if isinstance(value, list):
-            value = {str(place): each for place, each in enumerate(value)}
+            value = {str(index): each for index, each in enumerate(value)}
         value = value.get(key) if isinstance(value, dict) else None
     return str(value or "")
 
 
 def _apply_edit(obj: Any, changes: Any = ...) -> Any:
+    """Merge ``changes`` into ``obj``. None removes a field, and ``...`` means no changes."""
     if not isinstance(changes, dict) or not isinstance(obj, dict):
         return obj if changes is ... else changes
     merged = obj | {key: _apply_edit(obj.get(key), value) for key, value in changes.items()}

@@ -35,10 +35,10 @@ _SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
 
 def collection_path_of(obj: Any, namespace: str) -> str:
     """Return the path of the collection that this object belongs to."""
-    row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
-    inside = f"/namespaces/{namespace}" if row is None or row.namespaced else ""
-    plural = f"{obj['kind'].lower()}s" if row is None else row.plural
-    return f"/{'apis' if '/' in version else 'api'}/{version}{inside}/{plural}"
+    kind_info, version = KINDS.get(obj["kind"]), obj["apiVersion"]
+    namespace_part = f"/namespaces/{namespace}" if kind_info is None or kind_info.namespaced else ""
+    plural = f"{obj['kind'].lower()}s" if kind_info is None else kind_info.plural
+    return f"/{'apis' if '/' in version else 'api'}/{version}{namespace_part}/{plural}"
 
 
 def strip_server_fields(body: Any) -> Any:
@@ -50,8 +50,10 @@ def strip_server_fields(body: Any) -> Any:
 
 
 class RandomClient:
-    """Sends requests about objects like ``samples``. With ``wide`` it also uses all options and
-    apply.
+    """A sender of random requests about objects like ``samples``, recorded by ``tape``.
+
+    With ``wide`` it also uses all options and apply. ``received`` has the versions of each object
+    that the server has returned, by name.
     """
 
     def __init__(
@@ -64,27 +66,31 @@ class RandomClient:
 
     def act(self) -> None:
         """Send one more random request."""
-        row = KINDS.get(self.kind)
-        has = ("status", "scale") if row is None else row.subresources
+        kind_info = KINDS.get(self.kind)
+        subresources = ("status", "scale") if kind_info is None else kind_info.subresources
         verbs = [self.create, self.update, self.patch] * 3 + [self.delete] * 2
         verbs += [self.get, self.list, self.watch, *[self.apply] * 4 * self.wide]
-        verbs += [getattr(self, each) for each in has if hasattr(self, each)] * 2
+        verbs += [getattr(self, each) for each in subresources if hasattr(self, each)] * 2
         name = self.random.choice("xxy")
-        is_new = not self.received[name] and self._at_times(0.7)
+        is_new = not self.received[name] and self._chance(0.7)
         (self.create if is_new else self.random.choice(verbs))(name)
 
-    def _at_times(self, share: float) -> bool:
+    def _chance(self, share: float) -> bool:
         return self.random.random() < share
 
-    def _some(self, share: float, **choices: Any) -> dict[str, Any]:
+    def _random_options(self, share: float, **choices: Any) -> dict[str, Any]:
         """Pick each keyword with probability ``share``, with one of its values."""
-        return {k: self.random.choice(v) for k, v in choices.items() if self._at_times(share)}
+        return {k: self.random.choice(v) for k, v in choices.items() if self._chance(share)}
 
     def _write(
         self, method: str, way: str, body: Any, type: str = JSON_CONTENT_TYPE, **params: str
     ) -> None:
         if self.wide:
-            params = self._some(0.1, dryRun=["All"]) | self._some(0.5, fieldManager="ab") | params
+            params = (
+                self._random_options(0.1, dryRun=["All"])
+                | self._random_options(0.5, fieldManager="ab")
+                | params
+            )
         answer = self.tape.ask(method, f"{self.path}/{way}".rstrip("/"), body, type, **params)
         if answer and answer["kind"] == self.kind and "dryRun" not in params:
             self.received.setdefault(answer["metadata"]["name"], []).append(
@@ -93,55 +99,55 @@ class RandomClient:
 
     def _new(self, name: str) -> Any:
         obj = deep_copy_json(self.random.choice(self.samples))
-        obj["metadata"] = obj.get("metadata", {}) | {"name": name} | self._about()
-        if not (self.wide and self._at_times(0.2)):
+        obj["metadata"] = obj.get("metadata", {}) | {"name": name} | self._random_metadata()
+        if not (self.wide and self._chance(0.2)):
             obj.pop("status", None)
         return obj
 
-    def _about(self) -> dict[str, Any]:
-        about = self._some(0.7, labels=[{"app": app} for app in _APP_LABEL_VALUES])
-        held = [["example.com/f"], ["example.com/g"], []]
-        return about | self._some(0.3, finalizers=held, annotations=[{"a": "1"}, {"b": "2"}])
-
-    def _known(self, name: str) -> Any:
-        """Return the latest or an earlier received version of the object, or a new object."""
-        versions = self.received[name]
-        if not versions or self._at_times(0.1):
-            return self._new(name)
-        return deep_copy_json(
-            self.random.choice(versions) if self._at_times(0.15) else versions[-1]
+    def _random_metadata(self) -> dict[str, Any]:
+        metadata = self._random_options(0.7, labels=[{"app": app} for app in _APP_LABEL_VALUES])
+        finalizer_choices = [["example.com/f"], ["example.com/g"], []]
+        return metadata | self._random_options(
+            0.3, finalizers=finalizer_choices, annotations=[{"a": "1"}, {"b": "2"}]
         )
 
-    def _changed(self, obj: Any) -> Any:
+    def _known_object(self, name: str) -> Any:
+        """Return the latest or an earlier received version of the object, or a new object."""
+        versions = self.received[name]
+        if not versions or self._chance(0.1):
+            return self._new(name)
+        return deep_copy_json(self.random.choice(versions) if self._chance(0.15) else versions[-1])
+
+    def _mutate(self, obj: Any) -> Any:
         obj = deep_copy_json(obj)
-        if self._at_times(0.5):
-            obj["metadata"] |= self._about()
-        if self._at_times(0.4):
+        if self._chance(0.5):
+            obj["metadata"] |= self._random_metadata()
+        if self._chance(0.4):
             other = self.random.choice(self.samples)
             for key in sorted(other.keys() - {"metadata", "status"}):
-                is_merged = isinstance(obj.get(key), dict) and self._at_times(0.6)
+                is_merged = isinstance(obj.get(key), dict) and self._chance(0.6)
                 obj[key] = obj[key] | other[key] if is_merged else other[key]
-        if self._at_times(0.2):
+        if self._chance(0.2):
             obj["metadata"].pop("resourceVersion", None)
-        obj["metadata"] |= self._some(0.05, uid=[UNKNOWN_UID])
+        obj["metadata"] |= self._random_options(0.05, uid=[UNKNOWN_UID])
         return obj
 
     def _version(self, name: str) -> str:
-        return str(self._known(name)["metadata"].get("resourceVersion", ""))
+        return str(self._known_object(name)["metadata"].get("resourceVersion", ""))
 
-    def _selecting(self) -> dict[str, str]:
+    def _random_selectors(self) -> dict[str, str]:
         # cluster-scoped: the server has objects of its own there
         if "/namespaces/" not in self.path:
-            return self._some(1, labelSelector=_SELECTORS[:3])
+            return self._random_options(1, labelSelector=_SELECTORS[:3])
         fields = ["metadata.name=x", "metadata.name!=x"]
         fields += ["status.phase=Pending", "spec.nodeName=n1"] * (self.kind == "Pod")
-        return self._some(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
+        return self._random_options(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
 
     def create(self, name: str) -> None:
         """POST an object, occasionally with fields that a new object must not have."""
         obj = self._new(name)
-        obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[UNKNOWN_UID])
-        obj["metadata"] |= self._some(0.1, resourceVersion=[self._version(name)])
+        obj["metadata"] |= self._random_options(0.05, name=["Bad_Name"], uid=[UNKNOWN_UID])
+        obj["metadata"] |= self._random_options(0.1, resourceVersion=[self._version(name)])
         self._write("POST", "", obj)
 
     def get(self, name: str) -> None:
@@ -150,11 +156,15 @@ class RandomClient:
 
     def list(self, name: str) -> None:
         """List the objects: in pages with a write in between, or at an earlier resourceVersion."""
-        params = self._selecting() | self._some(0.5 * ("/namespaces/" in self.path), limit="12")
-        version, once = self._version(name), {}
-        if version and self.wide and self._at_times(0.3):
-            once = {"resourceVersion": version, "resourceVersionMatch": "Exact"}
-        token = self.tape.ask("GET", self.path, **params, **once)["metadata"].get("continue")
+        params = self._random_selectors() | self._random_options(
+            0.5 * ("/namespaces/" in self.path), limit="12"
+        )
+        version, first_page_params = self._version(name), {}
+        if version and self.wide and self._chance(0.3):
+            first_page_params = {"resourceVersion": version, "resourceVersionMatch": "Exact"}
+        token = self.tape.ask("GET", self.path, **params, **first_page_params)["metadata"].get(
+            "continue"
+        )
         if token:
             self.patch("y")
             self.tape.ask("GET", self.path, **params | {"continue": token})
@@ -163,53 +173,57 @@ class RandomClient:
         """Watch from the first received version of the object."""
         for first in self.received[name][:1]:
             version = first["metadata"]["resourceVersion"]
-            since = {"resourceVersion": "0" if self.wide and self._at_times(0.2) else version}
-            self.tape.watch(self.path, **self._selecting(), **since)
+            since = {"resourceVersion": "0" if self.wide and self._chance(0.2) else version}
+            self.tape.watch(self.path, **self._random_selectors(), **since)
 
     def update(self, name: str) -> None:
         """PUT a changed object."""
-        self._write("PUT", name, self._changed(self._known(name)))
+        self._write("PUT", name, self._mutate(self._known_object(name)))
 
     def patch(self, name: str) -> None:
         """Send a JSON patch, a merge patch or a strategic merge patch."""
-        old = self._known(name)
+        old = self._known_object(name)
         type = self.random.choice((JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH))
         if type == JSON_PATCH:
-            places: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
-            places += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
-            for way in self.random.choices([*field_paths(old)] or [("kind",)], k=4 * self.wide):
-                if way[-1] not in ("nodePort", "healthCheckNodePort"):
-                    pointer = "".join("/" + str(key).replace("/", "~1") for key in way)
-                    places.append((pointer, value_at_path(old, way)))
-            path, value = self.random.choice(places)
+            targets: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
+            targets += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
+            for field_path in self.random.choices(
+                [*field_paths(old)] or [("kind",)], k=4 * self.wide
+            ):
+                if field_path[-1] not in ("nodePort", "healthCheckNodePort"):
+                    pointer = "".join("/" + str(key).replace("/", "~1") for key in field_path)
+                    targets.append((pointer, value_at_path(old, field_path)))
+            path, value = self.random.choice(targets)
             op = self.random.choice(("add", "remove", "replace", "test"))
             self._write("PATCH", name, [{"op": op, "path": path, "value": value}], type)
             return
-        patch = create_merge_patch(old, self._changed(old))
-        gone = self._some(0.2, finalizers=[None], labels=[{"app": None}])
-        version = self._some(0.2, resourceVersion=[self._version(name)])
-        patch["metadata"] = patch.get("metadata", {}) | gone | version
+        patch = create_merge_patch(old, self._mutate(old))
+        removals = self._random_options(0.2, finalizers=[None], labels=[{"app": None}])
+        version = self._random_options(0.2, resourceVersion=[self._version(name)])
+        patch["metadata"] = patch.get("metadata", {}) | removals | version
         self._write("PATCH", name, patch, type)
 
     def apply(self, name: str, part: str = "") -> None:
         """Send a server-side apply of the whole object or of a part."""
         obj = self._new(name) | (self._status() if part else {})
         for _ in range(self.random.randrange(3)):
-            for way in self.random.sample(every := [*field_paths(obj)], min(len(every), 1)):
-                obj = mutate_field(self.random, obj, way)
-        params = self._some(1, fieldManager="abc") | self._some(0.4, force=["true"])
+            for field_path in self.random.sample(paths := [*field_paths(obj)], min(len(paths), 1)):
+                obj = mutate_field(self.random, obj, field_path)
+        params = self._random_options(1, fieldManager="abc") | self._random_options(
+            0.4, force=["true"]
+        )
         self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
 
     def delete(self, name: str) -> None:
         """DELETE one object, or occasionally the collection."""
-        if self._at_times(0.08):
-            self.tape.ask("DELETE", self.path, **self._selecting())
+        if self._chance(0.08):
+            self.tape.ask("DELETE", self.path, **self._random_selectors())
             return
-        metadata = self._known(name)["metadata"]
+        metadata = self._known_object(name)["metadata"]
         preconditions = [
             {key: metadata[key]} for key in ("uid", "resourceVersion") if key in metadata
         ]
-        options = self._some(
+        options = self._random_options(
             0.35,
             propagationPolicy=("Background", "Foreground", "Orphan"),
             gracePeriodSeconds=(0, 5, 60),
@@ -222,18 +236,20 @@ class RandomClient:
 
     def status(self, name: str) -> None:
         """Write the status subresource, with a body that also changes other fields."""
-        if self.wide and self._at_times(0.3):
+        if self.wide and self._chance(0.3):
             self.apply(name, "/status")
-        elif self._at_times(0.3):
+        elif self._chance(0.3):
             self._write("PATCH", f"{name}/status", self._status(), MERGE_PATCH)
         else:
-            self._write("PUT", f"{name}/status", self._changed(self._known(name)) | self._status())
+            self._write(
+                "PUT", f"{name}/status", self._mutate(self._known_object(name)) | self._status()
+            )
 
     def scale(self, name: str) -> None:
         """PUT or PATCH the scale subresource, then GET it."""
-        about = {"name": name, "namespace": self.tape.namespace}
-        about |= self._some(0.4, resourceVersion=[self._version(name)])
-        body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": about}
+        metadata = {"name": name, "namespace": self.tape.namespace}
+        metadata |= self._random_options(0.4, resourceVersion=[self._version(name)])
+        body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": metadata}
         spec = {"spec": {"replicas": self.random.randrange(-1, 5)}}
         type = self.random.choice(
             (
@@ -251,15 +267,15 @@ class RandomClient:
 
     def binding(self, name: str) -> None:
         """Bind a pod to a node."""
-        uid = self._known(name)["metadata"].get("uid", UNKNOWN_UID)
-        about = {"name": name} | self._some(0.3, uid=[uid])
+        uid = self._known_object(name)["metadata"].get("uid", UNKNOWN_UID)
+        metadata = {"name": name} | self._random_options(0.3, uid=[uid])
         target = {"kind": "Node", "name": self.random.choice(("n1", "n2"))}
-        self._write("POST", f"{name}/binding", {"metadata": about, "target": target})
+        self._write("POST", f"{name}/binding", {"metadata": metadata, "target": target})
 
     def eviction(self, name: str) -> None:
         """Evict a pod."""
         version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
         body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
         options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": UNKNOWN_UID}}]
-        more = self._some(0.3 * self.wide, deleteOptions=options)
+        more = self._random_options(0.3 * self.wide, deleteOptions=options)
         self._write("POST", f"{name}/eviction", body | more)

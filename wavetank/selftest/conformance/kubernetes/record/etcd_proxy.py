@@ -39,9 +39,9 @@ class EtcdProxy:
 
     def service(self, call: Any) -> Any:
         """Return the gRPC handler for a call. On the wire, every call is a bidirectional stream."""
-        return grpc.stream_stream_rpc_method_handler(partial(self._passed_on, call.method))
+        return grpc.stream_stream_rpc_method_handler(partial(self._forward, call.method))
 
-    def _passed_on(self, method: str, requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
+    def _forward(self, method: str, requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
         try:
             if method.endswith("/Watch"):
                 answers = self._channel.stream_stream(method)(requests)

@@ -147,13 +147,13 @@ def _start_etcd_proxy(etcd_address: str) -> closing[Any]:
     return closing(EtcdProxy(etcd_address))
 
 
-def _server_flags(server: RealApiServer, folder: str, store: str) -> list[str]:
+def _server_flags(server: RealApiServer, folder: str, etcd_address: str) -> list[str]:
     networks = [SERVICE_CIDRS["IPv4"]] if server.release == "1.20" else SERVICE_CIDRS.values()
-    off = [
+    disabled_plugins = [
         name for name in ALL_ORDERED_PLUGINS if name not in parse_admission_plugins(server.plugins)
     ]
     return [
-        f"--etcd-servers=http://{store}",
+        f"--etcd-servers=http://{etcd_address}",
         "--etcd-compaction-interval=0",
         "--bind-address=127.0.0.1",
         "--advertise-address=127.0.0.1",
@@ -166,7 +166,7 @@ def _server_flags(server: RealApiServer, folder: str, store: str) -> list[str]:
         "--service-account-issuer=https://kubernetes.default.svc",
         f"--service-cluster-ip-range={','.join(networks)}",
         "--allow-privileged",
-        f"--disable-admission-plugins={','.join(off)}",
+        f"--disable-admission-plugins={','.join(disabled_plugins)}",
         "--enable-priority-and-fairness=false",
         "--endpoint-reconciler-type=none",
         "--feature-gates=APIServerIdentity=false",

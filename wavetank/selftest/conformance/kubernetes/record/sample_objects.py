@@ -20,11 +20,11 @@ def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the path to every part of an object, except the fields that identify it."""
     if isinstance(value, dict | list):
         for key in list(value) if isinstance(value, dict) else range(len(value)):
-            below = (*way, key)
-            if below not in _IDENTITY_FIELD_PATHS:
-                if below != ("metadata",):
-                    yield below
-                yield from field_paths(value[key], below)
+            child_path = (*way, key)
+            if child_path not in _IDENTITY_FIELD_PATHS:
+                if child_path != ("metadata",):
+                    yield child_path
+                yield from field_paths(value[key], child_path)
 
 
 _IDENTITY_FIELD_PATHS = {("apiVersion",), ("kind",)} | {
@@ -33,23 +33,24 @@ _IDENTITY_FIELD_PATHS = {("apiVersion",), ("kind",)} | {
 
 
 def value_at_path(value: Any, way: FieldPath) -> Any:
-    """Return the part of an object at this path."""
+    """Return the part of an object at the path ``way``."""
     for key in way:
         value = value[key]
     return value
 
 
 def mutate_field(random: Random, obj: Any, way: FieldPath, *, spoiled: bool = False) -> Any:
-    """Return the object with this part removed or changed. With ``spoiled``, the new value is
-    probably invalid.
+    """Return the object with the part at the path ``way`` removed or changed.
+
+    With ``spoiled``, the new value is probably invalid.
     """
     obj = deep_copy_json(obj)
-    around, key = value_at_path(obj, way[:-1]), way[-1]
-    others = _invalid_values(around[key]) if spoiled else _similar_values(around[key])
-    if not others or random.random() < 0.25:
-        del around[key]
+    parent, key = value_at_path(obj, way[:-1]), way[-1]
+    replacements = _invalid_values(parent[key]) if spoiled else _similar_values(parent[key])
+    if not replacements or random.random() < 0.25:
+        del parent[key]
     else:
-        around[key] = random.choice(others)
+        parent[key] = random.choice(replacements)
     return obj
 
 

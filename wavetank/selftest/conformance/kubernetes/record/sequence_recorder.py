@@ -1,4 +1,4 @@
-"""Records one sequence: sends requests to the real API server and stores them with the responses.
+"""Records one sequence: sends requests to the real API server and stores the responses.
 
 Values are normalised as :class:`ServerValueMapping` expects: UIDs are numbered in order,
 resourceVersions are counted from the namespace's, and the server's times become ``<time>``. A watch
@@ -41,16 +41,16 @@ class SequenceRecorder:
 
     def __init__(self, server: RealApiServer, namespace: str, *, managed: bool) -> None:
         self.server, self.namespace = server, namespace
-        self._left_out = ("selfLink",) if managed else ("selfLink", "managedFields")
+        self._omitted_fields = ("selfLink",) if managed else ("selfLink", "managedFields")
         self._connection = server.connect()
         self._steps: list[dict[str, Any]] = []
         self._watches: list[tuple[dict[str, Any], HTTPResponse, int]] = []
         self.keeps_warnings = False
-        self._warned = ""
-        self._made: dict[str, None] = {}
+        self._last_warning = ""
+        self._created_paths: dict[str, None] = {}
         self._uids: dict[str, str] = {}
         first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
-        self._base = self._end = int(first["metadata"]["resourceVersion"])
+        self._base_revision = self._end_revision = int(first["metadata"]["resourceVersion"])
 
     def ask(
         self, method: str, path: str, body: Any = None, type: str = JSON_CONTENT_TYPE, **params: str
@@ -66,11 +66,13 @@ class SequenceRecorder:
         sent = {key: value for key, value in request.items() if value is not None}
         step = {"request": sent, "response": {"code": code, "body": answer}}
         if self.keeps_warnings:
-            step["response"]["warnings"] = warning_fields(self._warned)
+            step["response"]["warnings"] = warning_fields(self._last_warning)
         self._steps.append(json.loads(json.dumps(step)))
         if code == 201 and answer["kind"] not in ("Status", "Namespace"):
             path = path.removesuffix("/status")
-            self._made[f"{path}/{answer['metadata']['name']}" if method == "POST" else path] = None
+            self._created_paths[
+                f"{path}/{answer['metadata']['name']}" if method == "POST" else path
+            ] = None
         return answer
 
     def unrecorded(
@@ -82,24 +84,26 @@ class SequenceRecorder:
         text = serialize_request_body(body) or None
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
-        answer, self._warned = response.read(), response.getheader("Warning", "")
+        answer, self._last_warning = response.read(), response.getheader("Warning", "")
         return response.status, json.loads(answer) if answer.startswith(b"{") else None
 
     def watch(self, path: str, method: str = "WATCH", **params: str) -> None:
         """Record the events that a watch receives up to now. With the method ``OPEN``, also later
         ones.
         """
-        now = self.revision() if method == "WATCH" else 0
+        until_revision = self.revision() if method == "WATCH" else 0
         if params.get("resourceVersion", "0") == "0":
             self.let_caches_follow()
         connection = self.server.connect()
-        target = f"{path}?watch=true&timeoutSeconds={2 if now else 8}&{urlencode(params)}"
+        target = (
+            f"{path}?watch=true&timeoutSeconds={2 if until_revision else 8}&{urlencode(params)}"
+        )
         connection.request("GET", target, headers=self.server.headers | {"Connection": "close"})
         stream = connection.getresponse()
         response: dict[str, Any] = {"code": stream.status}
         request = {"method": method, "path": path, "params": params}
         self._steps.append({"request": request, "response": response})
-        self._watches.append((response, stream, now))
+        self._watches.append((response, stream, until_revision))
         if params.get("resourceVersion", "0") == "0":
             self.let_caches_follow()  # the server may take its initial state after it has responded
 
@@ -136,15 +140,15 @@ class SequenceRecorder:
 
     def clean_up(self) -> None:
         """Delete what would affect later sequences: cluster-scoped objects, and Services."""
-        self._end = self.revision()
-        for path in reversed(self._made):
+        self._end_revision = self.revision()
+        for path in reversed(self._created_paths):
             if "/namespaces/" not in path or "/services/" in path:
                 self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
                 self.unrecorded("DELETE", path)
                 while self.unrecorded("GET", path)[0] == 200:
                     self.let_caches_follow()
                     self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
-        if any("/customresourcedefinitions/" in path for path in self._made):
+        if any("/customresourcedefinitions/" in path for path in self._created_paths):
             self.let_others_write()
         self._connection.close()
 
@@ -158,31 +162,32 @@ class SequenceRecorder:
             response["events"] = [
                 as_recorded_event(each, whole=not until)
                 for each in events
-                if int(each["object"]["metadata"].get("resourceVersion", 0)) <= (until or self._end)
+                if int(each["object"]["metadata"].get("resourceVersion", 0))
+                <= (until or self._end_revision)
                 and not _is_periodic_bookmark(each)
             ]
         steps = [
-            {side: self._renamed(step[side], side == "request") for side in step}
+            {side: self._normalise(step[side], side == "request") for side in step}
             for step in self._steps
         ]
         data = {"id": self.namespace, "release": self.server.release, "steps": steps}
         data |= {"plugins": self.server.plugins} if self.server.plugins else {}
-        return _UID_PATTERN.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
+        return _UID_PATTERN.sub(self._numbered_uid, json.dumps(data, separators=(",", ":"))) + "\n"
 
-    def _uid(self, found: re.Match[str]) -> str:
+    def _numbered_uid(self, found: re.Match[str]) -> str:
         return self._uids.setdefault(found[0], f"uid-{len(self._uids) + 1}")
 
-    def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
+    def _normalise(self, value: Any, is_sent: bool, key: str = "") -> Any:
         if isinstance(value, dict):
-            kept = (name for name in value if is_sent or name not in self._left_out)
-            renamed = {name: self._renamed(value[name], is_sent, name) for name in kept}
+            kept = (name for name in value if is_sent or name not in self._omitted_fields)
+            renamed = {name: self._normalise(value[name], is_sent, name) for name in kept}
             return renamed if is_sent else renamed | relative_deletion_time(value)
         if isinstance(value, list):
-            return [self._renamed(item, is_sent) for item in value]
+            return [self._normalise(item, is_sent) for item in value]
         if not isinstance(value, str) or (is_sent and value.startswith(_CLIENT_TIME_PREFIX)):
             return value
         if key == "resourceVersion" and is_numeric_version(value) and value != "0":
-            return str(int(value) - self._base)
+            return str(int(value) - self._base_revision)
         return TIME_PLACEHOLDER if TIMESTAMP_PATTERN.match(value) else value
 
 

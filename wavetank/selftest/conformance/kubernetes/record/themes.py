@@ -63,45 +63,53 @@ def lives(tape: SequenceRecorder, random: Random) -> None:
     for obj in objects:
         if obj["apiVersion"] == "policy/v1" and tape.server.release == "1.20":
             obj["apiVersion"] = "policy/v1beta1"
-    every = _group_by_kind(objects)
+    samples = _group_by_kind(objects)
     _run_random_clients(
-        tape, random, every[:2] if random.random() < 0.2 else [random.choice(every)], wide=False
+        tape, random, samples[:2] if random.random() < 0.2 else [random.choice(samples)], wide=False
     )
 
 
 def kinds(tape: SequenceRecorder, random: Random) -> None:
     """Exercise all kinds, with server-side apply, managed fields and dry runs."""
-    every = _group_by_kind(
+    samples = _group_by_kind(
         load_samples("small", tape.namespace) + load_samples("large", tape.namespace)
     )
-    _run_random_clients(tape, random, [random.choice(every)], wide=True)
+    _run_random_clients(tape, random, [random.choice(samples)], wide=True)
 
 
 def fields(tape: SequenceRecorder, random: Random) -> None:
     """Exercise defaulting and validation, with dry runs in which one field is invalid or
     changed.
     """
-    every = load_samples("large", tape.namespace) + load_samples("custom", tape.namespace)
-    (obj,) = random.choices(every, [len([*field_paths(each)]) + 10 for each in every])
+    samples = load_samples("large", tape.namespace) + load_samples("custom", tape.namespace)
+    (obj,) = random.choices(samples, [len([*field_paths(each)]) + 10 for each in samples])
     if obj["kind"] == "Ship":
         _create_crd(tape)
     path, status = collection_path_of(obj, tape.namespace), obj.pop("status", None)
     name = obj.setdefault("metadata", {}).setdefault("name", "x")
 
-    def try_out(method: str, path: str, obj: Any, count: int, of_status: bool = False) -> None:
-        found = [way for way in field_paths(obj) if (way[0] == "status") is of_status]
-        for way in random.sample(found, min(count, len(found))):
-            tape.ask(method, path, mutate_field(random, obj, way, spoiled=True), dryRun="All")
+    def send_invalid_variants(
+        method: str, path: str, obj: Any, count: int, of_status: bool = False
+    ) -> None:
+        found = [
+            field_path
+            for field_path in field_paths(obj)
+            if (field_path[0] == "status") is of_status
+        ]
+        for field_path in random.sample(found, min(count, len(found))):
+            tape.ask(
+                method, path, mutate_field(random, obj, field_path, spoiled=True), dryRun="All"
+            )
 
-    try_out("POST", path, obj, REQUESTS_PER_SEQUENCE)
+    send_invalid_variants("POST", path, obj, REQUESTS_PER_SEQUENCE)
     if obj["kind"] != "CustomResourceDefinition":
-        made = strip_server_fields(tape.ask("POST", path, obj))
-        try_out("PUT", f"{path}/{name}", made, REQUESTS_PER_SEQUENCE // 3)
+        created = strip_server_fields(tape.ask("POST", path, obj))
+        send_invalid_variants("PUT", f"{path}/{name}", created, REQUESTS_PER_SEQUENCE // 3)
         if status:
-            try_out(
+            send_invalid_variants(
                 "PUT",
                 f"{path}/{name}/status",
-                made | {"status": status},
+                created | {"status": status},
                 REQUESTS_PER_SEQUENCE // 4,
                 True,
             )
@@ -123,8 +131,8 @@ def _create_crd(tape: SequenceRecorder, spec: Any = None) -> list[Any]:
 
 def custom(tape: SequenceRecorder, random: Random) -> None:
     """Exercise custom resources with a schema, in two versions."""
-    every = _group_by_kind(_create_crd(tape))
-    _run_random_clients(tape, random, every[: random.choice((1, 1, 2))], wide=True)
+    samples = _group_by_kind(_create_crd(tape))
+    _run_random_clients(tape, random, samples[: random.choice((1, 1, 2))], wide=True)
 
 
 def rules(tape: SequenceRecorder, random: Random) -> None:
@@ -145,16 +153,16 @@ def watches(tape: SequenceRecorder, random: Random) -> None:
     (410).
     """
     maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
-    made = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
+    created = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
     ship = _create_crd(tape)[0]
     path = collection_path_of(ship, tape.namespace)
     for name in "abcd":
-        about = {"name": name, "labels": {"app": random.choice("xy")}}
-        made.append(tape.ask("POST", path, ship | {"metadata": about}))
+        metadata = {"name": name, "labels": {"app": random.choice("xy")}}
+        created.append(tape.ask("POST", path, ship | {"metadata": metadata}))
     tape.ask("DELETE", f"{path}/{random.choice('abcd')}")
     tape.let_caches_follow()
     for _ in range(REQUESTS_PER_SEQUENCE // 2):
-        version = random.choice(made)["metadata"]["resourceVersion"]
+        version = random.choice(created)["metadata"]["resourceVersion"]
         params = {"resourceVersion": random.choice(("", "0", version, version, version))}
         params["labelSelector"] = random.choice(("", "app=x"))
         if random.random() < 0.7:
@@ -194,8 +202,10 @@ def unusual_requests(tape: SequenceRecorder, random: Random) -> None:
 def send_request_line(
     tape: SequenceRecorder, line: str, body: Any = None, type: str = "json", **of_writes: str
 ) -> Any:
-    """Send ``METHOD target`` and return the response. A target without a leading slash is in the
-    namespace.
+    """Send ``METHOD target`` and return the response.
+
+    A target without a leading slash is in the namespace. ``of_writes`` has query parameters that
+    are added to every request but a GET or a watch.
     """
     method, target = line.split(" ", 1)
     path, _, query = target.partition("?")
@@ -214,10 +224,12 @@ def resolve_request_path(tape: SequenceRecorder, target: str) -> str:
     if target.startswith("/"):
         return target
     plural, slash, rest = target.partition("/")
-    row = next((row for row in KINDS.values() if row.plural == plural), None)
-    if row is None:
+    kind_info = next(
+        (kind_info for kind_info in KINDS.values() if kind_info.plural == plural), None
+    )
+    if kind_info is None:
         return f"/api/v1/namespaces/{tape.namespace}/{target}"
-    obj = {"kind": row.kind, "apiVersion": row.api_version}
+    obj = {"kind": kind_info.kind, "apiVersion": kind_info.api_version}
     return f"{collection_path_of(obj, tape.namespace)}{slash}{rest}"
 
 
@@ -229,11 +241,11 @@ def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> Non
     """Send the requests of a theme in ``scripts.yaml``."""
     script, versions = SCRIPTED_THEMES[name], ["0"]
     tape.keeps_warnings = name == "warnings"
-    with serve_webhooks(tape.server) as words:
+    with serve_webhooks(tape.server) as placeholders:
         for request in (*script["first"], *random.choices(script["then"], k=REQUESTS_PER_SEQUENCE)):
             text = json.dumps(resolve_choices(request, random))
-            words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
-            for word, value in words.items():
+            placeholders |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
+            for word, value in placeholders.items():
                 text = text.replace(word, value)
             version = (
                 (send_request_line(tape, *json.loads(text)) or {})
@@ -259,7 +271,7 @@ def record_sequences(
 ) -> Iterator[str]:
     """Record ``count`` sequences, cycling through the themes, and yield their lines."""
 
-    def asked(number: int) -> SequenceRecorder:
+    def record_one(number: int) -> SequenceRecorder:
         theme = themes[number % len(themes)]
         name = f"{theme}-{seed}-{number}"
         managed = theme in ("kinds", "custom") or "managed" in SCRIPTED_THEMES.get(theme, ())
@@ -267,15 +279,15 @@ def record_sequences(
         THEMES[theme](tape, Random(name))
         return tape
 
-    return encode_sequences(server, map(asked, range(count)))
+    return encode_sequences(server, map(record_one, range(count)))
 
 
 def encode_sequences(server: RealApiServer, tapes: Iterator[SequenceRecorder]) -> Iterator[str]:
     """Yield the lines of the sequences. Each sequence runs when it is taken from ``tapes``."""
     first = SequenceRecorder(server, f"before-{uuid4()}", managed=False)
-    for gag in load_samples("gag", ""):
-        gag["webhooks"][0]["clientConfig"]["url"] = server.refusing_url
-        first.unrecorded("POST", collection_path_of(gag, ""), gag)
+    for webhook_config in load_samples("gag", ""):
+        webhook_config["webhooks"][0]["clientConfig"]["url"] = server.refusing_url
+        first.unrecorded("POST", collection_path_of(webhook_config, ""), webhook_config)
     first.let_others_write()
     waiting: deque[SequenceRecorder] = deque()  # waiting for their watches to end
     for tape in tapes:
