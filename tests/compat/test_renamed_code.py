@@ -70,15 +70,17 @@ def test_traces_replay_and_are_saved_alike_only_with_the_rows_of_a_rename(tmp_pa
 
 
 @pytest.mark.slow
-def test_each_stored_name_belongs_to_exactly_one_class_or_program():
-    nodes = (node for text in TEXTS.values() for node in ast.parse(text).body)
+def test_each_stored_name_belongs_to_only_one_class_or_program():
+    # A defect's replacement of a program has that program's name, and shares its row.
+    texts = (text for file, text in TEXTS.items() if "/defects/" not in file)
+    nodes = (node for text in texts for node in ast.parse(text).body)
     defined = Counter(
         node.name
         for node in nodes
         if isinstance(node, ast.ClassDef)
         or (isinstance(node, ast.FunctionDef) and node.name in STORED_NAMES and has_yield(node))
     )
-    assert [name for name in (*STORED_NAMES, *STORED_FIELDS) if defined[name] != 1] == []
+    assert [name for name in (*STORED_NAMES, *STORED_FIELDS) if defined[name] > 1] == []
 
 
 def has_yield(function):

@@ -10,7 +10,7 @@ from wavetank.core.runs.run import Run
 LIST_MUTATORS = {"append", "clear", "extend", "insert", "pop", "remove", "reverse", "sort"}
 
 OTHER_CLASSES = {
-    ("wavetank/programs/kubernetes/hunt.py", "tally.findings"),
+    ("wavetank/programs/kubernetes/hunt.py", "self.tally.findings"),
     ("wavetank/checks/whatif/driver.py", "other.actions"),
 }
 """Fields that have the name of a field of ``Run``, but belong to another class."""

@@ -52,8 +52,7 @@ class StrategyMix:
     - ``recovery_share``: recovery actions per step, besides those of the phases that paced runs
       trigger.
     - ``rounds``: fair rounds until the system is operational, for example has a leader.
-    - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
-      configurations.
+    - ``failures``: accepted for earlier releases and ignored; faults declare this themselves.
     - ``kept_states``: the limit on the states stored for all configurations together, or None.
     """
 
@@ -61,6 +60,7 @@ class StrategyMix:
     plain_first: int = 0
     recovery_share: float = 0.5
     rounds: int = 0
+    failures: tuple[str, ...] = ()
     kept_states: int | None = None
 
 

@@ -270,7 +270,7 @@ class PacedWalk(Generic[W]):
         return self._ended(scheduler, random.choice((STEPS_FOR_MOST_COMPONENTS, MAX_WORK_STEPS)))
 
     def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
-        """Run work until ``rule`` is due and enabled; return True if the system converged first."""
+        """Run work until ``row`` is due and enabled; return True if the system converged first."""
         began, steps = (
             work.made,
             self._random.randint(0, self._random.choice(STEPS_BETWEEN_DISTURBANCES)),

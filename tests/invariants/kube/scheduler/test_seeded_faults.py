@@ -18,7 +18,7 @@ WAITING_CLAIM = {"subject": "volume_scheduling", "storage.waits": True}
 FAULTS = {
     "scheduler_requeues_pod_once_it_fits": (
         ("scheduler.queueing_hints", "node_filter_hint", "now and not was", "False"),
-        {"subject": "decision", "nodes.n1": "cordoned"},
+        {"subject": "node_selection", "nodes.n1": "cordoned"},
         "settle; uncordon",
     ),
     "scheduler_picks_nominated_or_top_scoring_node": (
