@@ -127,10 +127,10 @@ HashesByRange = FrozenMap[tuple[int, int], int]
 
 @history("etcd", source="etcd documentation: data corruption", start=FrozenMap(), sees=(Returned,))
 def etcd_members_return_same_hashkv(
-    hashes: HashesByRange, returned: Returned
+    hashes: HashesByRange, seen: Returned
 ) -> Generator[str, None, HashesByRange]:
     """All members return the same HashKV for the same revision and compact revision."""
-    request, reply = returned.request.request, returned.result
+    request, reply = seen.request.request, seen.result
     if not isinstance(reply, HashKVReply) or not isinstance(request, HashKV):
         return hashes
     revisions = (request.revision or reply.revision, reply.compact_revision)
@@ -138,7 +138,7 @@ def etcd_members_return_same_hashkv(
         return hashes.set(revisions, reply.hash)
     yield (
         f"HashKV at revision {revisions[0]} is "
-        f"{reply.hash:08x} on server {returned.server}, but an "
+        f"{reply.hash:08x} on server {seen.server}, but an "
         f"earlier response for that revision was {hashes[revisions]:08x}"
     )
     return hashes

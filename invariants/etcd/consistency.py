@@ -104,69 +104,61 @@ _REQUEST_OBSERVATIONS = (Invoked, Executed, Returned, GaveUp)
     ghosts=(what_there_was_at_first,),
 )
 def linearizable_reads_and_writes(
-    state: LinearizabilityState | None,
-    observation: Invoked | Executed | Returned | GaveUp,
-    initial: KeySpace,
+    asked: LinearizabilityState | None,
+    seen: Invoked | Executed | Returned | GaveUp,
+    origin: KeySpace,
 ) -> Generator[str, None, LinearizabilityState | None]:
     """Each read, write and transaction takes effect once, between its request and its response.
 
     A request without a response may take effect at any later time, or never. If it takes effect, a
     server has applied it.
     """
-    if state is None:
-        if not isinstance(observation, Invoked):
+    if asked is None:
+        if not isinstance(seen, Invoked):
             return None
-        state = LinearizabilityState(LinearizationSet.of(initial))
-    if observation.request.is_serializable or not isinstance(
-        observation.request.request, SPECIFIED_REQUESTS
-    ):
-        return state
-    known, request_id = state.known, observation.request.id
+        asked = LinearizabilityState(LinearizationSet.of(origin))
+    if seen.request.is_serializable or not isinstance(seen.request.request, SPECIFIED_REQUESTS):
+        return asked
+    known, request_id = asked.known, seen.request.id
     if (
-        isinstance(observation, Executed)
-        and observation.request.client == INTERNAL_CLIENT_NAME
-        and observation.index > state.own_index
+        isinstance(seen, Executed)
+        and seen.request.client == INTERNAL_CLIENT_NAME
+        and seen.index > asked.own_index
     ):
         # A server's own request, such as a lease expiry, has no invocation or response. Like an
         # abandoned one, it takes effect when it is first applied.
-        with_internal = state.given_up.set(request_id, observation.request)
-        state = evolve(state, given_up=with_internal, own_index=observation.index)
-    if isinstance(observation, Invoked):
-        return evolve(
-            state, known=record_invocation(known, request_id, observation.request.request)
-        )
-    if isinstance(observation, Executed):
-        if request_id in state.given_up:
-            remaining = state.given_up.discard(request_id)
-            state = evolve(
-                state,
-                known=record_invocation(known, request_id, observation.request.request),
+        with_internal = asked.given_up.set(request_id, seen.request)
+        asked = evolve(asked, given_up=with_internal, own_index=seen.index)
+    if isinstance(seen, Invoked):
+        return evolve(asked, known=record_invocation(known, request_id, seen.request.request))
+    if isinstance(seen, Executed):
+        if request_id in asked.given_up:
+            remaining = asked.given_up.discard(request_id)
+            asked = evolve(
+                asked,
+                known=record_invocation(known, request_id, seen.request.request),
                 given_up=remaining,
             )
-            return (yield from _record_request_result(state, observation, observation.result))
-        if request_id in known.open and request_id not in state.executed:
-            return evolve(state, executed=state.executed.set(request_id, observation.result))
-        return state
-    if isinstance(observation, GaveUp):
-        if request_id in state.executed:
-            return (
-                yield from _record_request_result(state, observation, state.executed[request_id])
-            )
+            return (yield from _record_request_result(asked, seen, seen.result))
+        if request_id in known.open and request_id not in asked.executed:
+            return evolve(asked, executed=asked.executed.set(request_id, seen.result))
+        return asked
+    if isinstance(seen, GaveUp):
+        if request_id in asked.executed:
+            return (yield from _record_request_result(asked, seen, asked.executed[request_id]))
         known = record_no_effect(known, request_id)
         # No linearization of the history is left.
         if not known.configurations:
             yield (
-                f"{observation.sentence()}; later responses "
+                f"{seen.sentence()}; later responses "
                 f"depend on this request, but no server has "
                 "applied it"
             )
             return None
-        if observation.request.is_read:
-            return evolve(state, known=known)
-        return evolve(
-            state, known=known, given_up=state.given_up.set(request_id, observation.request)
-        )
-    return (yield from _record_request_result(state, observation, observation.result))
+        if seen.request.is_read:
+            return evolve(asked, known=known)
+        return evolve(asked, known=known, given_up=asked.given_up.set(request_id, seen.request))
+    return (yield from _record_request_result(asked, seen, seen.result))
 
 
 def was_rejected_early(reply: Reply) -> bool:
@@ -226,16 +218,16 @@ def past_states(
     ghosts=(past_states,),
 )
 def serializable_reads_return_consistent_snapshot(
-    no_state: None, returned: Returned, past: KeysByRevision
+    nothing: None, seen: Returned, past: KeysByRevision
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
-    if returned.request.is_serializable and not was_rejected_early(returned.result):
-        keys = past.get(returned.result.revision)
-        if keys is None or returned.result != _expected_read_reply(returned, keys):
+    if seen.request.is_serializable and not was_rejected_early(seen.result):
+        keys = past.get(seen.result.revision)
+        if keys is None or seen.result != _expected_read_reply(seen, keys):
             yield (
-                f"{returned.sentence()}; this serializable "
+                f"{seen.sentence()}; this serializable "
                 f"read does not match the store's contents "
-                f"at revision {returned.result.revision}"
+                f"at revision {seen.result.revision}"
             )
 
 
@@ -252,21 +244,21 @@ def _expected_read_reply(returned: Returned, keys: FrozenMap[str, KeyValue]) -> 
     sees=(Restarted, Returned),
 )
 def serializable_reads_are_monotonic(
-    revisions: FrozenMap[MemberId, int], observation: Restarted | Returned
+    shown: FrozenMap[MemberId, int], seen: Restarted | Returned
 ) -> Generator[str, None, FrozenMap[MemberId, int]]:
     """Serializable reads from one server are monotonic until that server restarts."""
-    if isinstance(observation, Restarted):
-        return revisions.discard(observation.member)
-    if observation.request.is_serializable and not was_rejected_early(observation.result):
-        previous = revisions.get(observation.server, 0)
-        if observation.result.revision < previous:
+    if isinstance(seen, Restarted):
+        return shown.discard(seen.member)
+    if seen.request.is_serializable and not was_rejected_early(seen.result):
+        previous = shown.get(seen.server, 0)
+        if seen.result.revision < previous:
             yield (
-                f"{observation.sentence()}; this serializable read went back to revision "
-                f"{observation.result.revision} after server "
-                f"{observation.server} had returned revision {previous}"
+                f"{seen.sentence()}; this serializable read went back to revision "
+                f"{seen.result.revision} after server "
+                f"{seen.server} had returned revision {previous}"
             )
-        return revisions.set(observation.server, max(previous, observation.result.revision))
-    return revisions
+        return shown.set(seen.server, max(previous, seen.result.revision))
+    return shown
 
 
 @history(
@@ -277,16 +269,14 @@ def serializable_reads_are_monotonic(
     anomaly="E18",
     sees=(Returned,),
 )
-def serializable_reads_are_fresh(
-    max_revision: int, returned: Returned
-) -> Generator[str, None, int]:
+def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
     """A serializable read reflects all previously acknowledged writes.
 
     etcd does not guarantee this.
     """
-    if returned.request.is_serializable and 0 < returned.result.revision < max_revision:
+    if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
         yield (
-            f"{returned.sentence()}; this serializable read is stale: it returned revision "
-            f"{returned.result.revision} after a client had received revision {max_revision}"
+            f"{seen.sentence()}; this serializable read is stale: it returned revision "
+            f"{seen.result.revision} after a client had received revision {answered_upto}"
         )
-    return max(max_revision, returned.result.revision)
+    return max(answered_upto, seen.result.revision)

@@ -135,21 +135,19 @@ etcd_config_of = attrgetter("config")
 @always(
     "lease", source="etcd Lease API; etcd issue 15247", reads=etcd_config_of, ghosts=(lease_times,)
 )
-def etcd_lease_never_expires_early(config: EtcdConfig, leases: LeaseHistory) -> Iterator[str]:
+def etcd_lease_never_expires_early(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """A lease lives for at least its TTL after the last acknowledged grant or keepalive."""
-    yield from leases.times.early()
+    yield from timed.times.early()
 
 
 # Anomaly E16: the remaining TTL is not replicated, so every leader change resets it.
 @always(
     "lease", source="etcd issue 9888", reads=etcd_config_of, ghosts=(lease_times,), anomaly="E16"
 )
-def etcd_lease_ttl_survives_leader_change(
-    config: EtcdConfig, leases: LeaseHistory
-) -> Iterator[str]:
+def etcd_lease_ttl_survives_leader_change(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """A leader change does not restart the TTL of a lease. etcd does not guarantee this."""
-    for lease in leases.times.spans:
-        yield from leases.times.late(lease, whoever_leads=True)
+    for lease in timed.times.spans:
+        yield from timed.times.late(lease, whoever_leads=True)
 
 
 @eventually(
@@ -191,13 +189,13 @@ def _lock_holder_after(holder: str, observation: Invoked | Returned) -> str:
     "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
 )
 def etcd_lock_is_mutually_exclusive(
-    holder: str, observation: Invoked | Returned
+    holder: str, seen: Invoked | Returned
 ) -> Generator[str, None, str]:
     """No client acquires the lock while another client believes it holds the lock.
 
     etcd does not guarantee this.
     """
-    new_holder = _lock_holder_after(holder, observation)
+    new_holder = _lock_holder_after(holder, seen)
     if holder and new_holder not in ("", holder):
         yield f"{new_holder} acquired the lock while {holder} still believes that it holds the lock"
     return new_holder
@@ -213,15 +211,15 @@ def lock_holder(
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
 def etcd_lock_blocks_other_acquirers_and_writers(
-    no_state: None, executed: Executed
+    nothing: None, seen: Executed
 ) -> Generator[str, None, None]:
     """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
-    if _acquires_lock(executed.request, executed.result) is not None:
-        lock = executed.store.get(LOCK_KEY)
-        if lock is None or lock.value != executed.request.client or lock.version != 1:
+    if _acquires_lock(seen.request, seen.result) is not None:
+        lock = seen.store.get(LOCK_KEY)
+        if lock is None or lock.value != seen.request.client or lock.version != 1:
             yield (
-                f"{executed.sentence()}: the lock transaction "
-                f"succeeded, but {executed.request.client} is "
+                f"{seen.sentence()}: the lock transaction "
+                f"succeeded, but {seen.request.client} is "
                 "not the only holder of the lock"
             )
 
@@ -233,22 +231,22 @@ def etcd_lock_blocks_other_acquirers_and_writers(
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
-def etcd_lease_acknowledged_to_client(config: EtcdConfig, leases: LeaseHistory) -> bool:
+def etcd_lease_acknowledged_to_client(config: EtcdConfig, timed: LeaseHistory) -> bool:
     """A client has received a response that guarantees its lease."""
     return any(
-        bounds.promised and bounds.ttl <= config.lease_ttl for bounds in leases.times.spans.values()
+        bounds.promised and bounds.ttl <= config.lease_ttl for bounds in timed.times.spans.values()
     )
 
 
 @sometimes("lease", source="etcd issue 9888", needs=tracks_lease_expiry, ghosts=(lease_times,))
-def etcd_lease_ttl_reset_by_new_leader(state: EtcdState, leases: LeaseHistory) -> bool:
+def etcd_lease_ttl_reset_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
     """A new leader has restarted the TTL of a lease."""
     return _has_stable_leader(state) and any(
         bounds.promised
         and bounds.ttl <= state.config.lease_ttl
         and bounds.expired is None
         and bounds.due > bounds.unextended
-        for bounds in leases.times.spans.values()
+        for bounds in timed.times.spans.values()
     )
 
 
@@ -275,18 +273,18 @@ def _overdue_leases(leases: LeaseHistory) -> list[LeaseBounds]:
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
-def etcd_lease_expiry_not_yet_committed(config: EtcdConfig, leases: LeaseHistory) -> bool:
+def etcd_lease_expiry_not_yet_committed(config: EtcdConfig, timed: LeaseHistory) -> bool:
     """A lease's TTL has elapsed but its expiry is not committed, so a keepalive can race with
     it.
     """
-    return bool(_overdue_leases(leases))
+    return bool(_overdue_leases(timed))
 
 
 @sometimes("lease", source="etcd issue 15247", needs=tracks_lease_expiry, ghosts=(lease_times,))
-def etcd_expired_lease_extended_by_new_leader(state: EtcdState, leases: LeaseHistory) -> bool:
+def etcd_expired_lease_extended_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
     """A lease whose TTL elapsed under one leader has been extended by the next leader."""
     return any(
-        bounds.due > bounds.unextended for bounds in _overdue_leases(leases)
+        bounds.due > bounds.unextended for bounds in _overdue_leases(timed)
     ) and _has_stable_leader(state)
 
 

@@ -140,17 +140,15 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
     ghosts=(atomic_store,),
 )
 def etcd_members_agree_on_request_outcome(
-    no_state: None, executed: Executed, atomic: AtomicStore
+    nothing: None, seen: Executed, atomic: AtomicStore
 ) -> Generator[str, None, None]:
     """At each log index, all servers execute the request or all reject it with the same error."""
-    if atomic.began < executed.index <= atomic.indexes[-1]:
-        first_reply = atomic.results[atomic.place_of(executed.index)]
-        if first_reply is not executed.result and _error_text(first_reply) != _error_text(
-            executed.result
-        ):
+    if atomic.began < seen.index <= atomic.indexes[-1]:
+        first_reply = atomic.results[atomic.place_of(seen.index)]
+        if first_reply is not seen.result and _error_text(first_reply) != _error_text(seen.result):
             yield (
-                f"{executed.sentence()}: the result is "
-                f"{_error_text(executed.result)!r}, but the first "
+                f"{seen.sentence()}: the result is "
+                f"{_error_text(seen.result)!r}, but the first "
                 f"server to apply this entry got {_error_text(first_reply)!r}"
             )
 

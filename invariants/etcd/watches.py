@@ -140,50 +140,46 @@ MonitorStep = Generator[str, None, None]
     sees=(Watched,),
     ghosts=(watches,),
 )
-def etcd_watch_events_are_ordered(
-    no_state: None, response: Watched, watch_log: WatchHistory
-) -> MonitorStep:
+def etcd_watch_events_are_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch delivers events in revision order, and none from before its start revision."""
-    watch = watch_log.watches[response.client, response.watch]
-    revision = response.events[0].revision
+    watch = had.watches[seen.client, seen.watch]
+    revision = seen.events[0].revision
     if revision <= watch.upto and revision != watch.last_batch:
         yield (
-            f"{response.sentence()}, out of order: the watch had already advanced to revision "
+            f"{seen.sentence()}, out of order: the watch had already advanced to revision "
             f"{watch.upto}"
         )
 
 
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: unique", sees=(Watched,), ghosts=(watches,))
-def etcd_watch_events_are_unique(
-    no_state: None, response: Watched, watch_log: WatchHistory
-) -> MonitorStep:
+def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch never delivers an event twice."""
-    keys = [event.key for event in response.events]
-    if response.events[0].revision == watch_log.watches[response.client, response.watch].last_batch:
+    keys = [event.key for event in seen.events]
+    if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
         yield (
-            f"{response.sentence()}, but the watch had already delivered revision "
-            f"{response.events[0].revision}"
+            f"{seen.sentence()}, but the watch had already delivered revision "
+            f"{seen.events[0].revision}"
         )
     elif len(set(keys)) < len(keys):
-        yield f"{response.sentence()}: the watch response contains the same key twice"
+        yield f"{seen.sentence()}: the watch response contains the same key twice"
 
 
 @history("watch", source=f"{WATCH_GUARANTEES_DOCS}: atomic", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_delivers_revisions_atomically(
-    no_state: None, response: Watched, watch_log: WatchHistory
+    nothing: None, seen: Watched, had: WatchHistory
 ) -> MonitorStep:
     """A watch delivers exactly the matching events of a revision, unchanged and in one response."""
-    written = watch_log.written.get(response.events[0].revision, ())
-    expected = watch_log.watches[response.client, response.watch].wanted(written)
-    if response.events != expected:
+    written = had.written.get(seen.events[0].revision, ())
+    expected = had.watches[seen.client, seen.watch].wanted(written)
+    if seen.events != expected:
         expected_text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "none"
-        actual_text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in response.events)
+        actual_text = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in seen.events)
         # If both lists print alike, the message names the fields that differ.
-        pairs = zip(response.events, expected, strict=True) if actual_text == expected_text else ()
+        pairs = zip(seen.events, expected, strict=True) if actual_text == expected_text else ()
         details = "".join(f" ({e.key}: {describe_differences(d, e)})" for d, e in pairs if d != e)
         yield (
-            f"{response.sentence()}, but the matching events "
-            f"of revision {response.events[0].revision} "
+            f"{seen.sentence()}, but the matching events "
+            f"of revision {seen.events[0].revision} "
             f"are: {expected_text}{details}"
         )
 
@@ -195,29 +191,26 @@ def etcd_watch_delivers_revisions_atomically(
     ghosts=(watches,),
 )
 def etcd_watch_skips_no_event(
-    no_state: None, observation: Watched | WatchCancelled, watch_log: WatchHistory
+    nothing: None, seen: Watched | WatchCancelled, had: WatchHistory
 ) -> MonitorStep:
     """A watch skips no event, and is cancelled only if events that it needs have been compacted."""
-    watch = watch_log.watches.get((observation.client, observation.watch))
+    watch = had.watches.get((seen.client, seen.watch))
     if watch is None:
         return
-    if isinstance(observation, Watched):
-        missed = watch_log.missed(watch, observation.events[0].revision - 1)
+    if isinstance(seen, Watched):
+        missed = had.missed(watch, seen.events[0].revision - 1)
         if missed:
-            yield (
-                f"{observation.sentence()}, but the watch "
-                f"skipped the events of revision {missed[0]}"
-            )
-    elif observation.compact_revision <= watch.upto + 1:
+            yield (f"{seen.sentence()}, but the watch skipped the events of revision {missed[0]}")
+    elif seen.compact_revision <= watch.upto + 1:
         yield (
-            f"{observation.sentence()}, but the watch had "
+            f"{seen.sentence()}, but the watch had "
             f"reached revision {watch.upto} and needs no "
             "compacted event"
         )
-    elif observation.compact_revision > watch_log.state.compact_revision:
+    elif seen.compact_revision > had.state.compact_revision:
         yield (
-            f"{observation.sentence()}, but the store's compact revision is only "
-            f"{watch_log.state.compact_revision}"
+            f"{seen.sentence()}, but the store's compact revision is only "
+            f"{had.state.compact_revision}"
         )
 
 
@@ -228,18 +221,17 @@ def etcd_watch_skips_no_event(
     ghosts=(watches,),
 )
 def etcd_watch_progress_follows_its_events(
-    no_state: None, progress: ProgressSeen, watch_log: WatchHistory
+    nothing: None, seen: ProgressSeen, had: WatchHistory
 ) -> MonitorStep:
     """A progress notification follows all events up to its revision and never moves backwards."""
-    watch = watch_log.watches[progress.client, progress.watch]
-    missed = watch_log.missed(watch, progress.revision)
+    watch = had.watches[seen.client, seen.watch]
+    missed = had.missed(watch, seen.revision)
     if missed:
         yield (
-            f"{progress.sentence()}, but the watch has not "
-            f"delivered the events of revision {missed[0]}"
+            f"{seen.sentence()}, but the watch has not delivered the events of revision {missed[0]}"
         )
-    if progress.revision < watch.upto:
-        yield f"{progress.sentence()}, but the watch is already at the later revision {watch.upto}"
+    if seen.revision < watch.upto:
+        yield f"{seen.sentence()}, but the watch is already at the later revision {watch.upto}"
 
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
@@ -277,12 +269,12 @@ def _rounds_to_catch_up(state: EtcdState) -> int:
     within=_rounds_to_catch_up,
     ghosts=(watches,),
 )
-def etcd_watches_catch_up(state: EtcdState, watch_log: WatchHistory) -> Iterator[str]:
+def etcd_watches_catch_up(state: EtcdState, had: WatchHistory) -> Iterator[str]:
     """Every watch on a running server eventually delivers all of that server's events."""
-    for (client, watch_id), watch in watch_log.watches.items():
+    for (client, watch_id), watch in had.watches.items():
         # The result starts with the server of the watch.
         found = state.watch_of(client, watch_id)
-        if found and (missed := watch_log.missed(watch, found[0].store.revision)):
+        if found and (missed := had.missed(watch, found[0].store.revision)):
             yield (
                 f"watch {watch_id} of {client} has not delivered the events of revision {missed[0]}"
             )

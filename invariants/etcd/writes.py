@@ -74,13 +74,13 @@ def _has_put(call: InFlightCall) -> bool:
     sees=(Executed,),
 )
 def etcd_retried_write_applies_at_most_once(
-    applied: IndexesByRequest, executed: Executed
+    done: IndexesByRequest, seen: Executed
 ) -> Generator[str, None, IndexesByRequest]:
     """A write that a client retries after a timeout takes effect at most once.
 
     etcd does not guarantee this.
     """
-    return (yield from _check_applied_once(applied, executed, _has_put))
+    return (yield from _check_applied_once(done, seen, _has_put))
 
 
 @history(
@@ -90,14 +90,14 @@ def etcd_retried_write_applies_at_most_once(
     sees=(Executed,),
 )
 def etcd_compare_and_swap_applies_at_most_once(
-    applied: IndexesByRequest, executed: Executed
+    done: IndexesByRequest, seen: Executed
 ) -> Generator[str, None, IndexesByRequest]:
     """A write that compares a key's mod_revision takes effect at most once, even if it is
     retried.
     """
     return (
         yield from _check_applied_once(
-            applied, executed, lambda r: _has_put(r) and _is_guarded_by_mod_revision(r)
+            done, seen, lambda r: _has_put(r) and _is_guarded_by_mod_revision(r)
         )
     )
 
@@ -135,7 +135,7 @@ def etcd_acknowledged_write_is_durable(
     after: EtcdState,
     observed: tuple[Returned, ...],
     indexes: FrozenMap[str, int],
-    past_configs: tuple[Configuration, ...],
+    formerly: tuple[Configuration, ...],
 ) -> Iterator[str]:
     """A write is acknowledged only after a majority of the voters have synced it to disk.
 
@@ -154,7 +154,7 @@ def etcd_acknowledged_write_is_durable(
         if node is None or term is None:
             continue
         holders = [i for i, m in members.items() if has_entry(m.disk.synced.log, index, term)]
-        if not any(is_quorum(each, holders) for each in (node.configuration, *past_configs)):
+        if not any(is_quorum(each, holders) for each in (node.configuration, *formerly)):
             synced_on = ", ".join(str(each) for each in holders) or "none"
             voters = node.configuration.sentence()
             yield (
@@ -171,20 +171,20 @@ def etcd_acknowledged_write_is_durable(
     sees=(Restarted, Restored, Executed),
 )
 def etcd_revision_increments_once_per_write_txn(
-    stores: FrozenMap[MemberId, Store], observation: Restarted | Restored | Executed
+    stores: FrozenMap[MemberId, Store], seen: Restarted | Restored | Executed
 ) -> Generator[str, None, FrozenMap[MemberId, Store]]:
     """Each transaction that writes increments the revision by one, and no other request does.
 
     A key's create_revision, mod_revision and version record its creation, its last write and its
     number of writes. Deleting the key resets them.
     """
-    if isinstance(observation, Restarted | Restored):
-        return stores.discard(observation.member)  # it continues from a different store
-    before = stores.get(observation.server)
-    after = observation.store
+    if isinstance(seen, Restarted | Restored):
+        return stores.discard(seen.member)  # it continues from a different store
+    before = stores.get(seen.server)
+    after = seen.store
     if before is not None and after is not before:
-        yield from _find_revision_errors(observation, before, after)
-    return stores.set(observation.server, after)
+        yield from _find_revision_errors(seen, before, after)
+    return stores.set(seen.server, after)
 
 
 def _find_revision_errors(

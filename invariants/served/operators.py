@@ -180,7 +180,7 @@ def operator_converges_to_fault_free_state(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    created: CreatedByUid,
+    made: CreatedByUid,
     mocks: str = "",
 ) -> Iterator[str]:
     """After the faults stop, the cluster converges to the same state as in a fault-free run."""
@@ -189,10 +189,10 @@ def operator_converges_to_fault_free_state(
         expected: Any = parse_json(event.undisturbed) if event.undisturbed else None
         if isinstance(expected, list):
             names = {name for name, _ in expected}
-            found = final_state(after, created, names) + mock_entries(after, mocks)
+            found = final_state(after, made, names) + mock_entries(after, mocks)
             yield from describe_final_differences(expected, found)
         elif expected is not None:  # older traces store a map, without the status
-            yield from _describe_differences(expected, summarize_operator_objects(after, created))
+            yield from _describe_differences(expected, summarize_operator_objects(after, made))
 
 
 def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
@@ -217,7 +217,7 @@ def operator_leaves_no_orphaned_objects(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    created: CreatedByUid,
+    made: CreatedByUid,
     is_retained: bool = False,
 ) -> Iterator[str]:
     """After all custom resources are deleted, none of the objects that the operator created for
@@ -226,7 +226,7 @@ def operator_leaves_no_orphaned_objects(
     if is_retained or any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         return
     has_data = any(not is_deleting(each) for each in after.stored_objects(VOLUME_KINDS[0]))
-    for key in summarize_operator_objects(after, created):
+    for key in summarize_operator_objects(after, made):
         if (kind := key.split()[0]) not in VOLUME_KINDS and not (has_data and kind == "Secret"):
             message = f"{key} has leaked: it still exists after all custom resources were deleted"
             yield attach_symptom(message, Symptom("leaked", kind))
@@ -243,13 +243,13 @@ def operator_deletes_only_owned_objects(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    created: CreatedByUid,
+    made: CreatedByUid,
 ) -> Iterator[str]:
     """An operator deletes only its custom resources, what it has created, and their dependents."""
     for event in observed:
-        if event.by != OPERATOR_CLIENT_NAME or event.verb != "deleted" or event.uid in created:
+        if event.by != OPERATOR_CLIENT_NAME or event.verb != "deleted" or event.uid in made:
             continue
-        if not is_deleting(event.before) and not _belongs_to_operator(event.obj, before, created):
+        if not is_deleting(event.before) and not _belongs_to_operator(event.obj, before, made):
             message = f"the operator deleted {event.kind} {event.key}, which it did not create"
             yield attach_symptom(message, Symptom("deleted", event.kind))
 

@@ -97,13 +97,13 @@ def operator_keeps_children_up_to_date(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    created: CreatedByUid,
+    made: CreatedByUid,
     deleted: NameSet,
     mocks: str,
 ) -> Iterator[str]:
     """After an edit, the operator's objects match what it creates for the edited resource."""
     if expected := _fresh_start_entries(observed):
-        found = final_state(after, created, {name for name, _ in expected}) + mock_entries(
+        found = final_state(after, made, {name for name, _ in expected}) + mock_entries(
             after, mocks
         )
         other_run = "a run that starts with the edited resource"
@@ -286,11 +286,11 @@ def operator_never_deletes_claim_in_use(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    consumers: FrozenMap[str, str],
+    users: FrozenMap[str, str],
     recent: FrozenMap[str, str],
 ) -> Iterator[str]:
     """An operator does not delete a PersistentVolumeClaim that a workload goes on using."""
-    for key, consumer in consumers.items():
+    for key, consumer in users.items():
         yield attach_symptom(
             f"the operator deleted PersistentVolumeClaim {key}, which {consumer} still needs; its "
             "data is lost once the pod stops",
@@ -299,7 +299,7 @@ def operator_never_deletes_claim_in_use(
     for key, state in recent.items():
         if (
             state == "deleted"
-            and key not in consumers
+            and key not in users
             and (consumer := _live_claim_consumer(after, key))
         ):
             yield attach_symptom(

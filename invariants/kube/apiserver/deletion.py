@@ -123,19 +123,19 @@ def pod_removed_only_if_terminal_or_zero_grace(
     sees=(ApiEvent,),
     only=Only(requests=(Delete, Bind)),
 )
-def uid_precondition_is_enforced(no_state: None, event: Observation) -> Generator[str, None, None]:
+def uid_precondition_is_enforced(nothing: None, seen: Observation) -> Generator[str, None, None]:
     """A deletion or binding with a UID precondition never affects an object with another UID."""
-    if isinstance(event, ApiEvent) and isinstance(event.request, Delete):
-        uid = event.request.uid
-        is_same_object = event.request.kind == event.kind and event.request.key == event.key
-        if is_same_object and uid is not None and uid != event.uid:
+    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
+        uid = seen.request.uid
+        is_same_object = seen.request.kind == seen.kind and seen.request.key == seen.key
+        if is_same_object and uid is not None and uid != seen.uid:
             yield (
-                f"{event.sentence()}, but its UID is {event.uid} and the delete precondition "
+                f"{seen.sentence()}, but its UID is {seen.uid} and the delete precondition "
                 f"requires UID {uid}"
             )
-    elif isinstance(event, ApiEvent) and isinstance(event.request, Bind):
-        uid = event.request.uid
-        if uid not in (None, event.uid):
+    elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
+        uid = seen.request.uid
+        if uid not in (None, seen.uid):
             yield (
-                f"{event.sentence()}, but its UID is {event.uid} and the binding requires UID {uid}"
+                f"{seen.sentence()}, but its UID is {seen.uid} and the binding requires UID {uid}"
             )

@@ -137,7 +137,7 @@ def monotonic_status_fields_never_regress(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    restartable_uids: frozenset[str],
+    forgotten: frozenset[str],
 ) -> Iterator[str]:
     """No component changes a status field that is set once, or takes back one that only advances.
 
@@ -149,7 +149,7 @@ def monotonic_status_fields_never_regress(
         if event.before.status is event.obj.status or not is_built_in_process(event.by):
             continue
         for message in forbidden_changes(event, {"status": STATUS_FIELD_RULES[event.kind]}):
-            if event.uid not in restartable_uids and not _may_predate_stored_status(after, event):
+            if event.uid not in forgotten and not _may_predate_stored_status(after, event):
                 yield with_subject(event.uid, message)
 
 

@@ -98,14 +98,14 @@ def get_without_resource_version_is_fresh(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    log: ReadLog,
+    known: ReadLog,
 ) -> Iterator[str]:
     """A GET without a resourceVersion returns a state that existed during the request."""
     for answered in observed:
         request, response = answered.request, answered.response
         if not isinstance(request, Get) or response.code not in (200, 404):
             continue
-        since = log.answered.get(_read_key(answered.process, request))
+        since = known.answered.get(_read_key(answered.process, request))
         if since is None or since < after.store.compact_revision:
             continue
         returned = response.resource_version if response.ok else 0
@@ -146,7 +146,7 @@ def list_honours_requested_resource_version(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    log: ReadLog,
+    known: ReadLog,
 ) -> Iterator[str]:
     """A LIST honours the requested resourceVersion: most recent, not older than, or exact."""
     for answered in observed:
@@ -155,7 +155,7 @@ def list_honours_requested_resource_version(
             continue
         returned, requested = response.resource_version, request.resource_version
         if requested is None:
-            since = log.answered.get(_read_key(answered.process, request), 0)
+            since = known.answered.get(_read_key(answered.process, request), 0)
             if returned < since:
                 yield (
                     f"stale read: a consistent LIST of {request.kind} by {answered.process} "

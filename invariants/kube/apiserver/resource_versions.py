@@ -89,24 +89,24 @@ def write_response_matches_stored_object(
     sees=(ApiEvent, Corrupted),
 )
 def update_with_stale_resource_version_fails(
-    versions: FrozenMap[str, int], event: Observation
+    versions: FrozenMap[str, int], seen: Observation
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """An update with a resourceVersion succeeds only if that is the object's current version."""
-    if not isinstance(event, (ApiEvent, Corrupted)):
+    if not isinstance(seen, (ApiEvent, Corrupted)):
         return versions
-    key = f"{event.kind} {event.key}"
-    if isinstance(event, Corrupted):
-        return versions.set(key, event.resource_version)
-    request = event.request
+    key = f"{seen.kind} {seen.key}"
+    if isinstance(seen, Corrupted):
+        return versions.set(key, seen.resource_version)
+    request = seen.request
     if isinstance(request, (Update, UpdateStatus)) and request.resource_version is not None:
         current = versions.get(key)
-        is_same_object = request.obj.kind == event.kind and key_of(request.obj) == event.key
+        is_same_object = request.obj.kind == seen.kind and key_of(request.obj) == seen.key
         if is_same_object and current is not None and request.resource_version != current:
             yield (
-                f"{event.sentence()}, but the update was based on resourceVersion "
+                f"{seen.sentence()}, but the update was based on resourceVersion "
                 f"{request.resource_version} and the object was at {current}; expected 409 "
                 "Conflict"
             )
-    if event.verb == "deleted":
+    if seen.verb == "deleted":
         return versions.discard(key)
-    return versions.set(key, event.resource_version)
+    return versions.set(key, seen.resource_version)

@@ -89,14 +89,14 @@ def uids_given(
     only=Only(verbs=("created",)),
 )
 def uids_are_never_reused(
-    no_state: None, event: ApiEvent, used_uids: UidSet
+    nothing: None, seen: ApiEvent, given: UidSet
 ) -> Generator[str, None, None]:
     """A UID is never assigned to a second object.
 
     The API server's internal objects have no UID.
     """
-    if event.verb == "created" and event.uid and event.uid in used_uids:
-        yield f"{event.sentence()} with UID {event.uid}, which an earlier object already had"
+    if seen.verb == "created" and seen.uid and seen.uid in given:
+        yield f"{seen.sentence()} with UID {seen.uid}, which an earlier object already had"
 
 
 KeysByUid = FrozenMap[str, str]
@@ -132,9 +132,9 @@ def bearers_of_uids(
     ghosts=(bearers_of_uids,),
 )
 def uids_are_unique(
-    key: str, before: KeyValue | None, action: Action, after: KeyValue | None, key_by_uid: KeysByUid
+    key: str, before: KeyValue | None, action: Action, after: KeyValue | None, bearers: KeysByUid
 ) -> Iterator[str]:
     """No two existing objects have the same UID."""
     uid = None if after is None else after.value.metadata.uid
-    if uid and key_by_uid[uid] != key:
-        yield f"{key_by_uid[uid]} and {key} have the same UID {uid}"
+    if uid and bearers[uid] != key:
+        yield f"{bearers[uid]} and {key} have the same UID {uid}"

@@ -276,14 +276,14 @@ def daemon_sets_unsynced_since_node_deletion(
     unless=expected_pod_was_never_observed,
 )
 def daemonset_deletes_unscheduled_pods_of_deleted_nodes(
-    plane: ControlPlane, missed_keys: MissedKeys, unsynced: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys, unsynced: MissedKeys
 ) -> Iterator[str]:
     """A DaemonSet's pod does not stay Pending for a node that no longer exists.
 
     In Kubernetes, the deletion of a node starts no sync, so that takes another event.
     """
     waiting = {
-        key for process, key in missed_keys | unsynced if process.startswith(DAEMON_SET_CONTROLLER)
+        key for process, key in asleep | unsynced if process.startswith(DAEMON_SET_CONTROLLER)
     }
     for owner in plane.objects(DaemonSet.kind):
         if is_deleting(owner) or key_of(owner) in waiting:

@@ -102,8 +102,8 @@ def nodes_with_replaced_daemon_pods(
 )
 def daemonset_converges_to_one_pod_per_node(
     plane: ControlPlane,
-    missed_keys: MissedKeys = frozenset(),
-    backoff_nodes: frozenset[str] = frozenset(),
+    asleep: MissedKeys = frozenset(),
+    replaced: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere.
 
@@ -111,7 +111,7 @@ def daemonset_converges_to_one_pod_per_node(
     """
     for owner in plane.objects(DaemonSet.kind):
         # Skip a DaemonSet whose controller may never get the event that starts its sync.
-        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in missed_keys:
+        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
             continue
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
@@ -149,7 +149,7 @@ def daemonset_converges_to_one_pod_per_node(
             if not max_pods:  # an unbound pod triggers no sync
                 node_pods = [pod for pod in node_pods if pod.spec.node_name]
             if any(target_node(pod) == name and pod.status.phase == "Failed" for pod in pods):
-                min_pods = 0 if name in backoff_nodes else min_pods  # the controller backs off
+                min_pods = 0 if name in replaced else min_pods  # the controller backs off
             if not node_pods and _has_pod_by_owner_name(plane, owner, name):
                 min_pods = 0 if may_have_missed_node_update(plane, owner) else min_pods
             if not is_admissible(plane, owner.spec.template.spec, owner.metadata.namespace):
@@ -185,10 +185,10 @@ def daemonset_converges_to_one_pod_per_node(
     unless=missed_wakeups,
 )
 def daemonset_deletes_old_pod_once_surge_pod_is_available(
-    plane: ControlPlane, missed_keys: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A node's old pod is eventually deleted if the surge pod beside it stays ready."""
-    stalled = keys_stalled_by("D20", missed_keys)
+    stalled = keys_stalled_by("D20", asleep)
     for owner in (each for each in plane.objects(DaemonSet.kind) if key_of(each) in stalled):
         pods = (e for e in plane.objects(Pod.kind) if is_controlled_by(e, owner) and is_active(e))
         for pod in () if is_deleting(owner) else ready_surge_pods(pods):

@@ -51,7 +51,7 @@ MAX_PROGRESS_DEADLINE = 300
     ghosts=(missed_wakeups,),
 )
 def deployment_completes_or_reports_deadline_exceeded(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded.
 
@@ -66,7 +66,7 @@ def deployment_completes_or_reports_deadline_exceeded(
             or deadline > MAX_PROGRESS_DEADLINE
             or is_fully_rolled_out(deployment)
             or is_deleting(deployment)
-            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in missed_keys
+            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep
         ):
             continue
         replica_sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))

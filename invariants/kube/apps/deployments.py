@@ -50,7 +50,7 @@ from wavetank.model.cluster.observed import ApiEvent
     unless=expected_pod_was_never_observed,
 )
 def deployment_rollout_completes(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Deployment whose pods can become ready eventually runs only its current template.
 
@@ -67,7 +67,7 @@ def deployment_rollout_completes(
         ):
             continue
         # The controller may never get the event that starts this Deployment's sync.
-        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in missed_keys:
+        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
             continue
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
         # Anomaly B20: scaled to the size of its only active ReplicaSet, it never rolls out again.

@@ -81,32 +81,30 @@ def _revives_deleted_pod(plane: ControlPlane, event: WatchEvent) -> bool:
     only=Only(verbs=("deleted",)),
 )
 def pod_name_runs_on_at_most_one_node(
-    running: RunningPods, event: PodStarted | PodStopped | ApiEvent
+    running: RunningPods, seen: PodStarted | PodStopped | ApiEvent
 ) -> Generator[str, None, RunningPods]:
     """Two nodes never run pods with the same name at the same time.
 
     A force-deleted pod no longer counts: the deletion asserts that it has stopped.
     """
-    if isinstance(event, ApiEvent):
-        current = running.get(event.key)
-        is_gone = event.verb == "deleted" and event.kind == Pod.kind
+    if isinstance(seen, ApiEvent):
+        current = running.get(seen.key)
+        is_gone = seen.verb == "deleted" and seen.kind == Pod.kind
         return (
-            running.discard(event.key)
-            if is_gone and current and current[1] == event.uid
-            else running
+            running.discard(seen.key) if is_gone and current and current[1] == seen.uid else running
         )
-    current = running.get(event.pod)
-    if isinstance(event, PodStopped):
-        is_same = current == (event.node, event.uid)
-        return running.discard(event.pod) if is_same else running
-    if current is not None and current[0] != event.node:
+    current = running.get(seen.pod)
+    if isinstance(seen, PodStopped):
+        is_same = current == (seen.node, seen.uid)
+        return running.discard(seen.pod) if is_same else running
+    if current is not None and current[0] != seen.node:
         node, uid = current
         yield with_subject(
-            event.pod,
-            f"{event.sentence()}, but node {node} is still running a pod with the same name, "
-            f"{event.pod} ({uid})",
+            seen.pod,
+            f"{seen.sentence()}, but node {node} is still running a pod with the same name, "
+            f"{seen.pod} ({uid})",
         )
-    return running.set(event.pod, (event.node, event.uid))
+    return running.set(seen.pod, (seen.node, seen.uid))
 
 
 @transition(

@@ -42,7 +42,7 @@ from wavetank.model.interface import Action
     unless=expected_pod_was_never_observed,
 )
 def replicaset_converges_to_desired_replicas(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """Every ReplicaSet eventually has exactly spec.replicas active pods.
 
@@ -50,7 +50,7 @@ def replicaset_converges_to_desired_replicas(
     """
     pods = plane.objects("Pod")
     for rs in plane.objects("ReplicaSet"):
-        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in missed_keys:
+        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in asleep:
             continue
         owned = [pod for pod in pods if is_active(pod) and is_controlled_by(pod, rs)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)

@@ -72,7 +72,7 @@ def claims_ever_stored(
     ghosts=(claims_ever_stored,),
 )
 def statefulset_eventually_creates_claims(
-    plane: ControlPlane, created_keys: frozenset[str]
+    plane: ControlPlane, stored: frozenset[str]
 ) -> Iterator[str]:
     """A StatefulSet creates the claims that its pods mount, before or after those pods."""
     for owner in plane.objects(StatefulSet.kind):
@@ -81,7 +81,7 @@ def statefulset_eventually_creates_claims(
         pods = pods_owned_by_set(plane, owner)
         for ordinal in (each for each in desired_ordinals(owner) if each in pods):
             for key in claim_keys_for(owner, ordinal):
-                if key in claim_keys(pods[ordinal]) and key not in created_keys:
+                if key in claim_keys(pods[ordinal]) and key not in stored:
                     yield f"claim {key} of pod {key_of(pods[ordinal])} has never been created"
 
 

@@ -126,7 +126,7 @@ def _unhealthy_pods(plane: ControlPlane, owner: StatefulSet) -> list[Pod]:
 )
 def statefulset_converges(
     plane: ControlPlane,
-    missed_keys: MissedKeys = frozenset(),
+    asleep: MissedKeys = frozenset(),
     waiting: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A StatefulSet eventually has one pod for each ordinal, at the right revision, and says so.
@@ -134,7 +134,7 @@ def statefulset_converges(
     Other invariants cover a StatefulSet with a broken pod (anomalies C1 and C11), and one whose
     last sync waited for an old claim to be deleted (anomaly C10).
     """
-    for owner in _sets_expected_to_converge(plane, missed_keys, waiting):
+    for owner in _sets_expected_to_converge(plane, asleep, waiting):
         if not _unhealthy_pods(plane, owner):
             yield from _find_convergence_errors(plane, owner)
 
@@ -263,12 +263,12 @@ def _missing_claims(owner: StatefulSet, pod: Pod) -> Iterator[str]:
     ghosts=(missed_wakeups,),
 )
 def statefulset_scales_up_after_pvc_deletion(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A StatefulSet that is scaled down and up again gets all its pods, even if claims were
     deleted.
     """
-    for owner in _sets_expected_to_converge(plane, missed_keys, frozenset()):
+    for owner in _sets_expected_to_converge(plane, asleep, frozenset()):
         policy = owner.spec.persistent_volume_claim_retention_policy
         deletes_claims = owner.spec.volume_claim_templates and policy.when_scaled == "Delete"
         if deletes_claims and not _unhealthy_pods(plane, owner):
@@ -421,11 +421,11 @@ def statefulset_has_start_ordinal(
 )
 def statefulset_updates_all_ordinals_from_partition(
     plane: ControlPlane,
-    missed_keys: MissedKeys = frozenset(),
+    asleep: MissedKeys = frozenset(),
     waiting: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A rolling update reaches every pod whose ordinal is at least the partition."""
-    for owner in _sets_expected_to_converge(plane, missed_keys, waiting):
+    for owner in _sets_expected_to_converge(plane, asleep, waiting):
         update = owner.spec.update_strategy.rolling_update
         if update is None or not update.partition:
             continue

@@ -107,13 +107,13 @@ def hpa_scales_within_its_limits(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    stale_processes: frozenset[str],
+    overtaken: frozenset[str],
 ) -> Iterator[str]:
     """An autoscaler sets replicas between minReplicas and maxReplicas.
 
     Within that range, it does not scale in a direction whose selectPolicy is Disabled.
     """
-    yield from check_scaling(before, observed, stale_processes, _exceeded_limit_reason)
+    yield from check_scaling(before, observed, overtaken, _exceeded_limit_reason)
 
 
 def _unavailable_metric_reason(event: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
@@ -144,7 +144,7 @@ def hpa_scales_down_only_with_all_metrics(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    stale_processes: frozenset[str],
+    overtaken: frozenset[str],
 ) -> Iterator[str]:
     """While any of its metrics is unavailable, an autoscaler scales down only to maxReplicas."""
-    yield from check_scaling(before, observed, stale_processes, _unavailable_metric_reason)
+    yield from check_scaling(before, observed, overtaken, _unavailable_metric_reason)

@@ -87,7 +87,7 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     replaced: ReplacedVersions,
-    handled_jobs: KnownJobs,
+    known: KnownJobs,
 ) -> Iterator[str]:
     """With concurrencyPolicy=Forbid, a CronJob creates no Job while another is unfinished."""
     for write in awaited_writes(before, observed, replaced):
@@ -105,7 +105,7 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
                 continue
             # One entry for each version of the CronJob that the controller can have seen.
             is_listed = [key in _active_job_keys(each) for each in owners]
-            if all(is_listed) or (key in handled_jobs and not any(is_listed)):
+            if all(is_listed) or (key in known and not any(is_listed)):
                 yield with_subject(
                     # Anomaly T22 can explain only a Job that is missing from status.active.
                     None if any(is_listed) else job.metadata.name,
@@ -128,7 +128,7 @@ def cronjob_records_last_successful_time(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     replaced: ReplacedVersions,
-    handled_jobs: KnownJobs,
+    known: KnownJobs,
 ) -> Iterator[str]:
     """lastSuccessfulTime accounts for a completed Job that is deleted and no longer active.
 
@@ -139,7 +139,7 @@ def cronjob_records_last_successful_time(
         if cron.spec.concurrency_policy == "Replace":
             continue
         for key in sorted(_active_job_keys(event.before) - _active_job_keys(cron)):
-            job_versions, completed = write.versions(Job.kind, key), handled_jobs.get(key)
+            job_versions, completed = write.versions(Job.kind, key), known.get(key)
             if all(
                 e and e.status.completion_time and is_controlled_by(e, cron)
                 for e in job_versions.each

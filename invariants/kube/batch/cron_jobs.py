@@ -109,7 +109,7 @@ def job_was_read_without_namespace(
     ghosts=(job_was_read_without_namespace,),
 )
 def cronjob_runs_on_time_and_prunes_old_jobs(
-    plane: ControlPlane, unrecorded_jobs: ExcusedSubjects = False
+    plane: ControlPlane, unrecorded: ExcusedSubjects = False
 ) -> Iterator[str]:
     """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
 
@@ -147,11 +147,7 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
         is_name_taken = existing is not None and not is_controlled_by(existing, cron)
         # Anomaly T22: after a lost response, the controller looks the Job up without its namespace.
-        if (
-            existing
-            and isinstance(unrecorded_jobs, frozenset)
-            and existing.metadata.name in unrecorded_jobs
-        ):
+        if existing and isinstance(unrecorded, frozenset) and existing.metadata.name in unrecorded:
             continue  # it has started, but the status does not say so (anomaly T22)
         if not is_name_taken and not _may_skip_missed_schedule(cron, since, due):
             yield (

@@ -135,14 +135,14 @@ def job_counts_do_not_exceed_finished_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    countable: PodOutcomes,
+    known: PodOutcomes,
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than it has had."""
     for event in observed:
         earlier = _reported_pod_counts(event.before.status)
         for outcome, count in _reported_pod_counts(event.obj.status).items():
             if count > earlier[outcome] and count > (
-                actual := _max_countable_pods(countable, event.obj, outcome)
+                actual := _max_countable_pods(known, event.obj, outcome)
             ):
                 yield (
                     f"{event.sentence()}: it reports {outcome}={count}, but only {actual} {outcome}"
@@ -163,7 +163,7 @@ def job_finishes_only_when_its_criteria_are_met(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    countable: PodOutcomes,
+    known: PodOutcomes,
 ) -> Iterator[str]:
     """A Job succeeds only with enough completions, and fails for a limit only once it is reached.
 
@@ -177,10 +177,10 @@ def job_finishes_only_when_its_criteria_are_met(
         description = f"{event.sentence()}: it has the condition {outcome.type} ({outcome.reason})"
         if outcome.type in ("SuccessCriteriaMet", "Complete") and outcome.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
-            if (count := _max_countable_pods(countable, job, "succeeded")) < wanted:
+            if (count := _max_countable_pods(known, job, "succeeded")) < wanted:
                 yield f"{description} with only {count} of {wanted} completions"
         elif outcome.reason == "BackoffLimitExceeded":
-            count = _max_countable_pods(countable, job, "failed")
+            count = _max_countable_pods(known, job, "failed")
             if spec.template.spec.restart_policy == "Never" and count <= spec.backoff_limit:
                 yield (
                     f"{description}, but only {count} failed and backoffLimit={spec.backoff_limit}"

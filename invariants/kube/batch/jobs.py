@@ -51,7 +51,7 @@ from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
     unless=expected_pod_was_never_observed,
 )
 def job_leaves_no_finalizers_or_expired_jobs(
-    plane: ControlPlane, replaced_uids: frozenset[str] = frozenset()
+    plane: ControlPlane, replaced: frozenset[str] = frozenset()
 ) -> Iterator[str]:
     """Eventually no orphaned pod has the tracking finalizer, and expired Jobs are deleted.
 
@@ -64,7 +64,7 @@ def job_leaves_no_finalizers_or_expired_jobs(
         owner = controller_of(pod)
         # The pods of a Job that was recreated while the watch was broken keep their finalizer.
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and (
-            owner is None or owner.uid not in (*jobs, *replaced_uids)  # anomaly T20
+            owner is None or owner.uid not in (*jobs, *replaced)  # anomaly T20
         ):
             yield (
                 f"pod {key_of(pod)} still has the finalizer {JOB_TRACKING_FINALIZER}, but no Job "
@@ -111,7 +111,7 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
     unless=expected_pod_was_never_observed,
 )
 def job_finishes_when_containers_succeed(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.
@@ -127,7 +127,7 @@ def job_finishes_when_containers_succeed(
         if any(find_true_condition(job.status, type) for type in ("Complete", "Failed")):
             # Anomaly T21: a pod that the controller first sees after its Job finished keeps its
             # finalizer.
-            has_late_pod = key_of(job) in keys_stalled_by("T21", missed_keys)
+            has_late_pod = key_of(job) in keys_stalled_by("T21", asleep)
             yield from _find_leftover_finalizers(
                 job, filter(is_deleting, owned) if has_late_pod else owned
             )
@@ -147,9 +147,9 @@ def job_finishes_when_containers_succeed(
     ghosts=(missed_wakeups,),
     unless=missed_wakeups,
 )
-def finished_job_releases_late_pod(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
+def finished_job_releases_late_pod(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A pod that the controller first sees after its Job has finished loses its finalizer too."""
-    for key in sorted(keys_stalled_by("T21", missed_keys)):
+    for key in sorted(keys_stalled_by("T21", asleep)):
         if (job := plane.object(Job.kind, key)) and not is_managed_externally(job):
             pods = (pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, job))
             yield from _find_leftover_finalizers(job, pods)

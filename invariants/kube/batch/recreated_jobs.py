@@ -52,11 +52,11 @@ def jobs_replaced_during_relist(
     unless=jobs_replaced_during_relist,
 )
 def recreated_job_releases_pods_of_its_predecessor(
-    plane: ControlPlane, replaced_uids: frozenset[str]
+    plane: ControlPlane, replaced: frozenset[str]
 ) -> Iterator[str]:
     """The pods of a Job that was deleted and recreated eventually lose the tracking finalizer."""
-    for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced_uids else ():
-        if (owner := controller_of(pod)) and owner.uid in replaced_uids:
+    for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced else ():
+        if (owner := controller_of(pod)) and owner.uid in replaced:
             yield with_subject(
                 owner.uid,
                 f"pod {key_of(pod)} still has the tracking finalizer, although its Job "

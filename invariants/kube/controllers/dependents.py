@@ -38,7 +38,7 @@ ADOPTING_CONTROLLERS: tuple[tuple[str, type[Any], type[Any]], ...] = (
     ghosts=(missed_wakeups,),
 )
 def workload_eventually_adopts_matching_orphans(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A workload eventually adopts the orphans that it selects, and releases what it does not
     select.
@@ -57,7 +57,7 @@ def workload_eventually_adopts_matching_orphans(
             owner_ref = controller_of(obj)
             if owner_ref is None:
                 for owner in owners.values():
-                    if selects_object(owner, obj) and (process, key_of(owner)) not in missed_keys:
+                    if selects_object(owner, obj) and (process, key_of(owner)) not in asleep:
                         description = f"{dependent_kind.kind} {key_of(obj)}"
                         yield (
                             f"orphan {description} matches the "

@@ -69,34 +69,32 @@ LastLeaseChanges = FrozenMap[str, tuple[LeaseSpec, int]]
     of=(Lease.kind,),
 )
 def lease_taken_over_only_after_expiry(
-    last_changes: LastLeaseChanges, event: ApiEvent
+    last: LastLeaseChanges, seen: ApiEvent
 ) -> Generator[str, None, LastLeaseChanges]:
     """A candidate takes over a Lease only after its duration has passed without a renewal.
 
     This holds whatever the candidates' clocks show. Only the holder releases a Lease.
     """
-    if not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
-        return last_changes
+    if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
+        return last
     # For a Lease not yet seen, assume that it was last written when it was created.
-    initial = event.before and event.before.spec, event.obj.metadata.creation_timestamp
-    new, (old, written_at) = event.obj.spec, last_changes.get(event.key, initial)
+    initial = seen.before and seen.before.spec, seen.obj.metadata.creation_timestamp
+    new, (old, written_at) = seen.obj.spec, last.get(seen.key, initial)
     if new == old:
-        return last_changes
-    is_candidate = (
-        event.key == f"{LEADER_LEASE_NAMESPACE}/{component_name_of(ProcessName(event.by))}"
-    )
-    is_candidate &= not hasattr(event.request, "method")  # a real client's identity is unknown
-    if is_candidate and old and event.before and event.before.spec == old and old.holder_identity:
+        return last
+    is_candidate = seen.key == f"{LEADER_LEASE_NAMESPACE}/{component_name_of(ProcessName(seen.by))}"
+    is_candidate &= not hasattr(seen.request, "method")  # a real client's identity is unknown
+    if is_candidate and old and seen.before and seen.before.spec == old and old.holder_identity:
         if not new.holder_identity:
             # A holder's identity is its process name, an underscore and a suffix.
-            if old.holder_identity.rpartition("_")[0] != event.by:
-                yield f"{event.sentence()}: it released the Lease of {old.holder_identity}"
+            if old.holder_identity.rpartition("_")[0] != seen.by:
+                yield f"{seen.sentence()}: it released the Lease of {old.holder_identity}"
         elif new.holder_identity != old.holder_identity:
-            elapsed, duration = event.at - written_at, old.lease_duration_seconds or 0
+            elapsed, duration = seen.at - written_at, old.lease_duration_seconds or 0
             if elapsed < duration:
                 yield (
-                    f"{event.sentence()}: it took over from "
+                    f"{seen.sentence()}: it took over from "
                     f"{old.holder_identity} {elapsed} s after "
                     f"the last renewal, although leaseDurationSeconds={duration}"
                 )
-    return last_changes.set(event.key, (new, event.at))
+    return last.set(seen.key, (new, seen.at))

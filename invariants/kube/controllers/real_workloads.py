@@ -97,12 +97,12 @@ def _find_wrong_status_counts(owner: Any, counts: Mapping[str, int]) -> Iterator
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
-def daemonset_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
+def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A DaemonSet eventually reports its generation and counts, even if it cannot create pods.
 
     A node that is deleted or excluded starts no sync, and so can leave the counts stale.
     """
-    for owner, pods in _synced_workloads(plane, DAEMON_SET_CONTROLLER, missed_keys):
+    for owner, pods in _synced_workloads(plane, DAEMON_SET_CONTROLLER, asleep):
         if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue  # each sync ends when its ControllerRevision is rejected
         counts = expected_status_counts(owner, plane.objects(Node.kind), pods, plane.clock)
@@ -182,12 +182,12 @@ def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
     needs=has_real_components,
     ghosts=(missed_wakeups,),
 )
-def job_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
+def job_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A Job eventually reports its pods, and finishes if it has a reason and none is terminating.
 
     A CronJob may always have a Job that has only just started, so those are exempt.
     """
-    for job, pods in _synced_workloads(plane, JOB_CONTROLLER, missed_keys):
+    for job, pods in _synced_workloads(plane, JOB_CONTROLLER, asleep):
         if jobs.is_managed_externally(job) or jobs.is_owned_by_cron_job(job):
             continue
         if jobs.terminal_condition(job.status):

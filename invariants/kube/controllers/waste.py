@@ -179,7 +179,7 @@ def _record_deletion(
     reads=read_no_state,
     ghosts=(unprompted_writes,),
 )
-def controllers_do_not_hot_loop(no_state: None, writes: UnpromptedWrites) -> Iterator[str]:
+def controllers_do_not_hot_loop(nothing: None, writes: UnpromptedWrites) -> Iterator[str]:
     """Controllers do not keep updating an object, changing it back, or recreating and deleting it.
 
     A fault, or a write by a user, a kubelet or a timer-driven controller, is a reason to do so once

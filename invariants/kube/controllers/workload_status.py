@@ -65,7 +65,7 @@ def _lacks_revision(plane: ControlPlane, owner: Any, dependents: list[Any]) -> b
     within=rounds_to_converge,
     ghosts=(missed_wakeups,),
 )
-def workload_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> Iterator[str]:
+def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A ReplicaSet, StatefulSet or Deployment eventually reports its generation and pod counts.
 
     That holds even if it cannot create its pods.
@@ -73,7 +73,7 @@ def workload_status_converges(plane: ControlPlane, missed_keys: MissedKeys) -> I
     for process in (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, DEPLOYMENT_CONTROLLER):
         owner_kind, kind = WORKLOAD_KINDS[process]
         for owner in plane.objects(owner_kind.kind) if has_process(plane, process) else ():
-            if is_deleting(owner) or (process, key_of(owner)) in missed_keys:
+            if is_deleting(owner) or (process, key_of(owner)) in asleep:
                 continue
             dependents = delivered_dependents(plane, process, owner, kind.kind)
             if dependents is None:

@@ -57,7 +57,7 @@ def pod_terminal_phase_is_final(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    restartable_uids: frozenset[str],
+    forgotten: frozenset[str],
 ) -> Iterator[str]:
     """No component changes a pod's phase once it is Succeeded or Failed.
 
@@ -75,7 +75,7 @@ def pod_terminal_phase_is_final(
     for event, old, new in updated_objects(observed):
         if not is_terminal(old) or old.status.phase == new.status.phase:
             continue
-        if event.by.startswith(KUBECTL) or event.uid in restartable_uids:
+        if event.by.startswith(KUBECTL) or event.uid in forgotten:
             continue
         if not _is_mirror_after_node_crash(after, old):
             yield with_subject(
@@ -105,7 +105,7 @@ def container_restart_count_never_decreases(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    restartable_uids: frozenset[str] = frozenset(),
+    forgotten: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A container's restartCount never decreases.
 
@@ -122,7 +122,7 @@ def container_restart_count_never_decreases(
             continue
         counts = {each.name: each.restart_count for each in container_statuses(old)}
         for each in container_statuses(new):
-            if each.restart_count < counts.get(each.name, 0) and event.uid not in restartable_uids:
+            if each.restart_count < counts.get(each.name, 0) and event.uid not in forgotten:
                 yield with_subject(
                     event.uid,
                     f"restartCount of container {each.name} in pod {event.key} decreased from "

@@ -56,8 +56,8 @@ def late_owner_references(
 )
 def gc_removes_dangling_owner_references(
     plane: ControlPlane,
-    missed_keys: MissedKeys = frozenset(),
-    late_refs: DependentOwnerPairs = frozenset(),
+    asleep: MissedKeys = frozenset(),
+    late: DependentOwnerPairs = frozenset(),
 ) -> Iterator[str]:
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
@@ -69,7 +69,7 @@ def gc_removes_dangling_owner_references(
         watched = sorted(watched_streams(plane, collector).intersection(KINDS))
         for obj in (each for kind in watched for each in plane.objects(kind)):
             references = obj.metadata.owner_references
-            if missed_keys and (collector, f"{obj.kind} {key_of(obj)}") in missed_keys:
+            if asleep and (collector, f"{obj.kind} {key_of(obj)}") in asleep:
                 continue
             if is_deleting(obj) or not all(
                 each.kind in watched and is_resolvable_owner(obj, each) for each in references
@@ -81,7 +81,7 @@ def gc_removes_dangling_owner_references(
                 if (
                     owner
                     and collector in plane.config.real_components
-                    and (obj.metadata.uid, each.uid) in late_refs
+                    and (obj.metadata.uid, each.uid) in late
                 ):
                     continue
                 if owner is None or waits_for_dependents(owner):

@@ -271,6 +271,6 @@ def an_owner_came_again(
     reads=read_no_state,
     needs=lambda plane: plane.user_operations_left > 1,
 )
-def gc_owner_recreated_with_same_name(no_state: None, was_recreated: bool) -> bool:
+def gc_owner_recreated_with_same_name(nothing: None, came_again: bool) -> bool:
     """A dependent has outlived its owner, and a new object has that owner's name."""
-    return was_recreated
+    return came_again

@@ -173,7 +173,7 @@ def gc_orphan_policy_keeps_dependents(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    orphans: OrphanedDependents,
+    left: OrphanedDependents,
 ) -> Iterator[str]:
     """Dependents of an owner deleted with the Orphan policy are not garbage collected for that
     owner.
@@ -185,7 +185,7 @@ def gc_orphan_policy_keeps_dependents(
             or event.before is None
         ):
             continue
-        orphaning_owners = orphans.owners.get(event.uid, ())
+        orphaning_owners = left.owners.get(event.uid, ())
         for owner in event.before.metadata.owner_references:
             if owner.uid in orphaning_owners:
                 yield (
@@ -220,7 +220,7 @@ def foreground_deletion_cycle(
     ghosts=(missed_wakeups,),
 )
 def gc_eventually_removes_its_finalizers(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """The garbage collector eventually removes its finalizer from an object that is deleted.
 
@@ -230,10 +230,8 @@ def gc_eventually_removes_its_finalizers(
     is restored before its cache has shown the removal.
     """
     # The next invariant covers the deletions that anomaly I21 has stalled.
-    stalled = keys_stalled_by("I21", missed_keys)
-    yield from (
-        message for key, message in _stuck_deletions(plane, missed_keys) if key not in stalled
-    )
+    stalled = keys_stalled_by("I21", asleep)
+    yield from (message for key, message in _stuck_deletions(plane, asleep) if key not in stalled)
 
 
 @eventually(
@@ -247,12 +245,12 @@ def gc_eventually_removes_its_finalizers(
     unless=missed_wakeups,
 )
 def gc_foreground_deletion_ignores_replaced_dependent(
-    plane: ControlPlane, missed_keys: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A foreground deletion ends even if another object has taken the name of a dependent."""
-    if stalled := keys_stalled_by("I21", missed_keys):
+    if stalled := keys_stalled_by("I21", asleep):
         yield from (
-            str(message) for key, message in _stuck_deletions(plane, missed_keys) if key in stalled
+            str(message) for key, message in _stuck_deletions(plane, asleep) if key in stalled
         )
 
 

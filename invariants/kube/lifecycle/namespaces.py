@@ -200,14 +200,12 @@ def namespace_deletion_removes_pods_first(
     within=rounds_to_converge,
     ghosts=(missed_wakeups,),
 )
-def namespace_has_default_service_account(
-    plane: ControlPlane, missed_keys: MissedKeys
-) -> Iterator[str]:
+def namespace_has_default_service_account(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """Every namespace eventually has a ``default`` ServiceAccount, even after that is deleted."""
     if has_process(plane, SERVICE_ACCOUNT_CONTROLLER):
         for namespace in plane.objects(Namespace.kind):
             name = namespace.metadata.name
-            if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in missed_keys:
+            if is_deleting(namespace) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
                 continue
             if plane.object("ServiceAccount", f"{name}/default") is None:
                 yield f"namespace {name} has no default ServiceAccount"

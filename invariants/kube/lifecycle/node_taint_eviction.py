@@ -110,7 +110,7 @@ def taint_eviction_respects_tolerations(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    stale_processes: frozenset[str],
+    overtaken: frozenset[str],
     times: TaintTimes,
 ) -> Iterator[str]:
     """A pod is evicted only for a NoExecute taint of its node, and not before tolerationSeconds.
@@ -120,7 +120,7 @@ def taint_eviction_respects_tolerations(
     for event in observed:
         # A controller that got an event in the middle of its sync may have decided on older
         # objects.
-        if not decided_on_delivered_state(before, event.by, stale_processes):
+        if not decided_on_delivered_state(before, event.by, overtaken):
             continue
         pods = filter(None, (event.before, last_delivered(before, event.by, Pod.kind, event.key)))
         reasons = [_premature_eviction_reason(before, event.by, pod, times) for pod in pods]

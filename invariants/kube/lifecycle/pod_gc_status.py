@@ -37,7 +37,7 @@ def podgc_marks_no_finished_pod_as_disrupted(
     action: Action,
     after: ControlPlane,
     observed: ApiEvents,
-    stale_processes: frozenset[str],
+    overtaken: frozenset[str],
 ) -> Iterator[str]:
     """The pod garbage collector adds no DisruptionTarget condition to a pod that has finished.
 
@@ -48,7 +48,7 @@ def podgc_marks_no_finished_pod_as_disrupted(
         if (
             is_marked
             and is_terminal(event.before)
-            and decided_on_delivered_state(before, event.by, stale_processes)
+            and decided_on_delivered_state(before, event.by, overtaken)
         ):
             cached = last_delivered(before, event.by, Pod.kind, event.key)
             if cached is not None and is_terminal(cached):

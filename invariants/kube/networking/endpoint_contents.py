@@ -121,11 +121,11 @@ def placeholder_lost_its_owner(
     unless=placeholder_lost_its_owner,
 )
 def endpointslice_ports_and_metadata_converge(
-    plane: ControlPlane, missed_keys: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A Service's slices eventually have its labels, ports and hints, and it owns all of them."""
     has_nodes = is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
-    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, missed_keys):
+    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
         pods = backend_pods(service, plane.objects(Pod.kind))
         for each in plane.objects(EndpointSlice.kind):
             if not is_slice_of_service(each, service):

@@ -67,7 +67,7 @@ def count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
     ghosts=(missed_wakeups,),
 )
 def endpointslice_endpoints_converge_to_pods(
-    plane: ControlPlane, missed_keys: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 
@@ -75,7 +75,7 @@ def endpointslice_endpoints_converge_to_pods(
     Service of the same name do not count.
     """
     yield from _find_outdated_slices(
-        plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, missed_keys)
+        plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep)
     )
 
 
@@ -89,10 +89,10 @@ def endpointslice_endpoints_converge_to_pods(
     unless=missed_wakeups,
 )
 def endpointslice_is_replaced_after_relabelling(
-    plane: ControlPlane, missed_keys: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A Service's endpoints still converge after a label change has taken a slice from it."""
-    yield from _find_stalled_service_errors(plane, keys_stalled_by("J20", missed_keys))
+    yield from _find_stalled_service_errors(plane, keys_stalled_by("J20", asleep))
 
 
 @eventually(
@@ -105,11 +105,11 @@ def endpointslice_is_replaced_after_relabelling(
     unless=missed_wakeups,
 )
 def endpointslice_drops_unready_pod_that_ends(
-    plane: ControlPlane, missed_keys: MissedKeys
+    plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A pod that was not ready loses its endpoint too when it succeeds or fails."""
     yield from _find_stalled_service_errors(
-        plane, keys_stalled_by("J23", missed_keys) - keys_stalled_by("J20", missed_keys)
+        plane, keys_stalled_by("J23", asleep) - keys_stalled_by("J20", asleep)
     )
 
 

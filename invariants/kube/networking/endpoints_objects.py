@@ -96,15 +96,13 @@ def find_endpoints_errors(
     needs=runs_controllers(ENDPOINTS_CONTROLLER),
     ghosts=(missed_wakeups,),
 )
-def endpoints_object_converges_to_pods(
-    plane: ControlPlane, missed_keys: MissedKeys
-) -> Iterator[str]:
+def endpoints_object_converges_to_pods(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A Service's Endpoints object eventually lists each of its pods once for each port.
 
     Terminating pods are omitted unless the Service sets publishNotReadyAddresses. The object has
     the Service's labels, and is deleted with the Service.
     """
-    for service in managed_services(plane, ENDPOINTS_CONTROLLER, missed_keys):
+    for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
         endpoints = plane.object("Endpoints", key_of(service))
         yield from find_endpoints_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
     for obj in plane.objects("Endpoints"):

@@ -92,34 +92,34 @@ def patch_allocation_times(
     ghosts=(patch_allocation_times,),
 )
 def service_cluster_ips_and_node_ports_are_unique(
-    holders: AllocationOwners, event: ApiEvent, patched_since: AllocationTimes = _NO_PATCHES
+    holders: AllocationOwners, seen: ApiEvent, patched_since: AllocationTimes = _NO_PATCHES
 ) -> Generator[str, None, AllocationOwners]:
     """No two Services have the same cluster IP or node port.
 
     A Service whose creation or patch took more than three minutes is exempt. So is a value that a
     patch has released: ``Store.Update`` releases it before the write, which can be late or fail.
     """
-    is_patch = isinstance(event.request, Patch)
-    if is_patch and (event.kind, event.verb) == (RangeAllocation.kind, "updated"):
-        released = range_allocation_values(event.before) - range_allocation_values(event.obj)
+    is_patch = isinstance(seen.request, Patch)
+    if is_patch and (seen.kind, seen.verb) == (RangeAllocation.kind, "updated"):
+        released = range_allocation_values(seen.before) - range_allocation_values(seen.obj)
         return FrozenMap({value: key for value, key in holders.items() if value not in released})
-    if event.kind != Service.kind:
+    if seen.kind != Service.kind:
         return holders
-    old = set() if event.before is None else set(allocated_ips_and_ports(event.before))
-    new = set() if event.verb == "deleted" else set(allocated_ips_and_ports(event.obj))
+    old = set() if seen.before is None else set(allocated_ips_and_ports(seen.before))
+    new = set() if seen.verb == "deleted" else set(allocated_ips_and_ports(seen.obj))
     for value in sorted(old - new):
-        if holders.get(value) == event.key:
+        if holders.get(value) == seen.key:
             holders = holders.discard(value)
-    started_at = patched_since.get(event.key, event.at) if is_patch else event.at
-    if event.verb == "created":
-        started_at = event.obj.metadata.creation_timestamp
-    if event.at - started_at > MAX_CREATE_SECONDS:
+    started_at = patched_since.get(seen.key, seen.at) if is_patch else seen.at
+    if seen.verb == "created":
+        started_at = seen.obj.metadata.creation_timestamp
+    if seen.at - started_at > MAX_CREATE_SECONDS:
         return holders
     for value in sorted(new - old):
-        holder = holders.get(value, event.key)
-        if holder != event.key:
-            yield f"{event.sentence()} with {value}, which is already allocated to Service {holder}"
-        holders = holders.set(value, event.key)
+        holder = holders.get(value, seen.key)
+        if holder != seen.key:
+            yield f"{seen.sentence()} with {value}, which is already allocated to Service {holder}"
+        holders = holders.set(value, seen.key)
     return holders
 
 

@@ -72,14 +72,14 @@ def owns_revision(view: View, owner: StatefulSet, version: str) -> bool:
     by=("statefulset-controller",),
 )
 def statefulset_pod_identity_matches_ordinal(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A StatefulSet pod's name, hostname and claims are derived from its ordinal."""
-    found = created_dependent(event)
+    found = created_dependent(seen)
     if found is None or not isinstance(found[0], StatefulSet):
         return
     owner, pod = found
-    name, spec, prefix = pod.metadata.name, owner.spec, event.sentence()
+    name, spec, prefix = pod.metadata.name, owner.spec, seen.sentence()
     valid_names = [f"{owner.metadata.name}-{spec.start + nth}" for nth in range(spec.replicas)]
     if name not in valid_names:
         yield (
@@ -105,7 +105,7 @@ def statefulset_pod_identity_matches_ordinal(
         claim = f"{template}-{name}"
         if claims.get(template) != claim:
             yield f"{prefix}, but its volume {template} does not use PersistentVolumeClaim {claim}"
-        cached = event.view.get(PersistentVolumeClaim, f"{owner.metadata.namespace}/{claim}")
+        cached = seen.view.get(PersistentVolumeClaim, f"{owner.metadata.namespace}/{claim}")
         if cached is not None and is_deleting(cached):
             yield f"{prefix}, although its PersistentVolumeClaim {claim} is being deleted"
 
@@ -116,38 +116,38 @@ def statefulset_pod_identity_matches_ordinal(
     sees=(Asked,),
     by=(STATEFUL_SET_CONTROLLER,),
 )
-def statefulset_scales_in_ordinal_order(nothing: None, event: Asked) -> Generator[str, None, None]:
+def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """With OrderedReady, pods are created in ordinal order and scaled down in reverse order.
 
     A pod is created only when all lower ordinals are available, and deleted only when all higher
     ones are gone.
     """
-    if event.process != STATEFUL_SET_CONTROLLER or not isinstance(event.request, Create | Delete):
+    if seen.process != STATEFUL_SET_CONTROLLER or not isinstance(seen.request, Create | Delete):
         return
-    owner = event.view.get(StatefulSet, str(event.key))
+    owner = seen.view.get(StatefulSet, str(seen.key))
     if owner is None or owner.spec.pod_management_policy == "Parallel":
         return
-    pods, first = _cached_pods(event.view, owner), owner.spec.start
-    if isinstance(event.request, Create):
-        if not isinstance(event.request.obj, Pod):
+    pods, first = _cached_pods(seen.view, owner), owner.spec.start
+    if isinstance(seen.request, Create):
+        if not isinstance(seen.request.obj, Pod):
             return
-        ordinal = parse_ordinal(event.request.obj.metadata.name)
+        ordinal = parse_ordinal(seen.request.obj.metadata.name)
         for lower in range(first, ordinal):
-            if not _is_available(pods.get(lower), owner, event.view.now):
+            if not _is_available(pods.get(lower), owner, seen.view.now):
                 yield (
-                    f"{event.sentence()}, but OrderedReady requires pod "
+                    f"{seen.sentence()}, but OrderedReady requires pod "
                     f"{owner.metadata.name}-{lower} to be available first"
                 )
-    elif event.request.kind == Pod.kind:
-        ordinal = parse_ordinal(event.request.key)
-        owned = controlled_pods(event.view, owner)
+    elif seen.request.kind == Pod.kind:
+        ordinal = parse_ordinal(seen.request.key)
+        owned = controlled_pods(seen.view, owner)
         selected = [
             pod for pod in owned if selector_matches(owner.spec.selector, pod.metadata.labels)
         ]
         higher = [each for each, pod in pods.items() if each > ordinal and pod in selected]
         if higher and ordinal >= first + owner.spec.replicas:
             yield (
-                f"{event.sentence()}, but OrderedReady requires pod "
+                f"{seen.sentence()}, but OrderedReady requires pod "
                 f"{owner.metadata.name}-{max(higher)} to be removed first"
             )
 
@@ -160,57 +160,55 @@ def statefulset_scales_in_ordinal_order(nothing: None, event: Asked) -> Generato
     by=(STATEFUL_SET_CONTROLLER,),
 )
 def statefulset_updates_in_reverse_ordinal_order(
-    deleted: tuple[int, ...], event: ReconcileBegan | Asked
+    gone: tuple[int, ...], seen: ReconcileBegan | Asked
 ) -> Generator[str, None, tuple[int, ...]]:
     """A rolling update replaces pods from the highest ordinal down to the partition.
 
     It replaces no available pod while maxUnavailable pods are already unavailable.
     """
-    if event.process != STATEFUL_SET_CONTROLLER:
-        return deleted
-    if isinstance(event, ReconcileBegan):
+    if seen.process != STATEFUL_SET_CONTROLLER:
+        return gone
+    if isinstance(seen, ReconcileBegan):
         # The monitor's state is the ordinals that the current sync has deleted.
         return ()
-    request = event.request
-    owner = event.view.get(StatefulSet, str(event.key))
+    request = seen.request
+    owner = seen.view.get(StatefulSet, str(seen.key))
     if owner is None or not isinstance(request, Delete) or request.kind != Pod.kind:
-        return deleted
-    spec, ordinal, pods = owner.spec, parse_ordinal(request.key), _cached_pods(event.view, owner)
+        return gone
+    spec, ordinal, pods = owner.spec, parse_ordinal(request.key), _cached_pods(seen.view, owner)
     ordinals = range(spec.start, spec.start + spec.replicas)
     pod = pods.get(ordinal)
     if pod is None or ordinal not in ordinals or pod.status.phase in ("Failed", "Succeeded"):
-        return deleted
+        return gone
     update = spec.update_strategy.rolling_update
     if update is not None and ordinal < spec.start + update.partition:
         yield (
-            f"{event.sentence()}, although the partition allows updates only from ordinal "
+            f"{seen.sentence()}, although the partition allows updates only from ordinal "
             f"{spec.start + update.partition} up"
         )
     hash_label = "controller-revision-hash"
-    for other_pod in selected_dependents(event.view, owner, Pod):
+    for other_pod in selected_dependents(seen.view, owner, Pod):
         other = parse_ordinal(other_pod.metadata.name)
         same_revision = other_pod.metadata.labels.get(hash_label) == pod.metadata.labels.get(
             hash_label
         )
-        stays = may_own(owner, other_pod) and other not in deleted and is_active(other_pod)
+        stays = may_own(owner, other_pod) and other not in gone and is_active(other_pod)
         if other in ordinals and other > ordinal and same_revision and stays:
             yield (
-                f"{event.sentence()}, but pod {other_pod.metadata.name} has a higher ordinal and "
+                f"{seen.sentence()}, but pod {other_pod.metadata.name} has a higher ordinal and "
                 "must be updated first"
             )
-    now = event.view.now
+    now = seen.view.now
     unavailable = [
-        each
-        for each in ordinals
-        if each in deleted or not _is_available(pods.get(each), owner, now)
+        each for each in ordinals if each in gone or not _is_available(pods.get(each), owner, now)
     ]
     limit = max_unavailable(owner)
     if ordinal not in unavailable and len(unavailable) >= limit:
         yield (
-            f"{event.sentence()}, exceeding maxUnavailable={limit}; pods already unavailable: "
+            f"{seen.sentence()}, exceeding maxUnavailable={limit}; pods already unavailable: "
             f"{len(unavailable)}"
         )
-    return (*deleted, ordinal)
+    return (*gone, ordinal)
 
 
 @history(
@@ -219,39 +217,39 @@ def statefulset_updates_in_reverse_ordinal_order(
     sees=(Asked,),
     by=("statefulset-controller",),
 )
-def statefulset_status_matches_cache(nothing: None, event: Asked) -> Generator[str, None, None]:
+def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A StatefulSet's status counts the pods in the controller's cache.
 
     currentRevision becomes updateRevision when a rolling update is complete, and not earlier.
     """
-    owner = status_update_of(event, StatefulSet)
-    if owner is None or selects_cached_orphan(event.view, owner, Pod):
+    owner = status_update_of(seen, StatefulSet)
+    if owner is None or selects_cached_orphan(seen.view, owner, Pod):
         return
-    pods = [pod for pod in selected_dependents(event.view, owner, Pod) if may_own(owner, pod)]
-    status, counts = owner.status, expected_status_counts(owner, pods, event.view.now)
-    yield from find_status_mismatches(event, status, counts)
+    pods = [pod for pod in selected_dependents(seen.view, owner, Pod) if may_own(owner, pod)]
+    status, counts = owner.status, expected_status_counts(owner, pods, seen.view.now)
+    yield from find_status_mismatches(seen, status, counts)
     is_updated = (
         counts["updated_replicas"] == counts["ready_replicas"] == len(pods) == owner.spec.replicas
     )
     is_rolling = owner.spec.update_strategy.type == "RollingUpdate"
     if is_rolling and is_updated and status.current_revision != status.update_revision:
         yield (
-            f"{event.sentence()}: all pods are updated and ready, but currentRevision still "
+            f"{seen.sentence()}: all pods are updated and ready, but currentRevision still "
             "differs from updateRevision"
         )
     # Until the update is complete, currentRevision keeps its value. It may become updateRevision
     # only if the StatefulSet no longer owns the previous revision.
-    previous = cached_status(event, StatefulSet).current_revision
+    previous = cached_status(seen, StatefulSet).current_revision
     if (
         not (is_rolling and is_updated)
         and previous
         and status.current_revision
         not in (
             previous,
-            status.update_revision if not owns_revision(event.view, owner, previous) else previous,
+            status.update_revision if not owns_revision(seen.view, owner, previous) else previous,
         )
     ):
-        yield f"{event.sentence()}: currentRevision changes before all pods are updated and ready"
+        yield f"{seen.sentence()}: currentRevision changes before all pods are updated and ready"
 
 
 @history(
@@ -261,17 +259,17 @@ def statefulset_status_matches_cache(nothing: None, event: Asked) -> Generator[s
     by=("statefulset-controller",),
 )
 def statefulset_pvc_owners_follow_retention_policy(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A claim's owner references follow the StatefulSet's persistentVolumeClaimRetentionPolicy.
 
     With ``whenScaled: Delete``, a scaled-down pod owns its claim. Otherwise, with
     ``whenDeleted: Delete``, the StatefulSet does.
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, Update) or not isinstance(request.obj, PersistentVolumeClaim):
         return
-    owner, claim = event.view.get(StatefulSet, str(event.key)), request.obj
+    owner, claim = seen.view.get(StatefulSet, str(seen.key)), request.obj
     if owner is None:
         return
     policy, spec = owner.spec.persistent_volume_claim_retention_policy, owner.spec
@@ -285,6 +283,6 @@ def statefulset_pvc_owners_follow_retention_policy(
     owners = [each.kind for each in claim.metadata.owner_references]
     if [kind for kind in owners if kind in (Pod.kind, StatefulSet.kind)] != expected:
         yield (
-            f"{event.sentence()} with ownerReferences of kind {', '.join(owners) or 'none'}, but "
+            f"{seen.sentence()} with ownerReferences of kind {', '.join(owners) or 'none'}, but "
             f"persistentVolumeClaimRetentionPolicy requires {', '.join(expected) or 'none'}"
         )

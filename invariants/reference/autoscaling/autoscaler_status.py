@@ -46,18 +46,18 @@ def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def hpa_status_reports_scaling_outcome(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync changes only its target's replica count, and reports the outcome in its status.
 
     The next sync is due within the sync period, whatever the outcome.
     """
-    sync = syncs.get(event.process)
+    sync = syncs.get(seen.process)
     scaler = None if sync is None else sync.view.get(HorizontalPodAutoscaler, sync.key)
     if sync is None or scaler is None:
         return
-    prefix, old_status = event.sentence(), scaler.status
-    if event.requeue_after is None or event.requeue_after > SYNC_PERIOD:
+    prefix, old_status = seen.sentence(), scaler.status
+    if seen.requeue_after is None or seen.requeue_after > SYNC_PERIOD:
         yield f"{prefix}, but is not requeued within the sync period of {SYNC_PERIOD} s"
     read = next((each for each in sync.answers if isinstance(each.request, Get)), None)
     write = next((each for each in sync.answers if isinstance(each.request, Update)), None)

@@ -408,8 +408,8 @@ _NO_SYNCS = ControllerSyncs()
     ghosts=(syncs_in_progress,),
 )
 def hpa_replicas_match_metrics(
-    state: ScalingHistory,
-    event: ReconcileBegan | Answered | ReconcileRan,
+    book: ScalingHistory,
+    seen: ReconcileBegan | Answered | ReconcileRan,
     syncs: ControllerSyncs = _NO_SYNCS,
 ) -> Generator[str, None, ScalingHistory]:
     """An autoscaler scales to exactly what its metrics require, within its windows and policies.
@@ -417,44 +417,44 @@ def hpa_replicas_match_metrics(
     Its status gives the value of each metric, and says what limited the result. Autoscalers that
     share a target ignore their metrics.
     """
-    if event.process != HPA_CONTROLLER:
-        return state
-    if isinstance(event, ReconcileBegan):
-        return _start_sync(state, event)
-    if isinstance(event, ReconcileRan) and state.conditions and event.process in syncs:
-        yield from _check_status(state, event, syncs[event.process])
-    if state.scaler is None:
-        return state if isinstance(event, Answered) else ScalingHistory(state.entries)
-    wanted, uid = state.current_replicas, state.scaler.metadata.uid
-    if isinstance(event, Answered) and isinstance(event.request, Get):
-        found = event.response.obj if event.response.ok else None
+    if seen.process != HPA_CONTROLLER:
+        return book
+    if isinstance(seen, ReconcileBegan):
+        return _start_sync(book, seen)
+    if isinstance(seen, ReconcileRan) and book.conditions and seen.process in syncs:
+        yield from _check_status(book, seen, syncs[seen.process])
+    if book.scaler is None:
+        return book if isinstance(seen, Answered) else ScalingHistory(book.entries)
+    wanted, uid = book.current_replicas, book.scaler.metadata.uid
+    if isinstance(seen, Answered) and isinstance(seen.request, Get):
+        found = seen.response.obj if seen.response.ok else None
         scales = found is not None and found.kind in ("Deployment", "ReplicaSet", "StatefulSet")
-        return _with_scale_target(state, found) if scales else ScalingHistory(state.entries)
-    if state.entry is None:
-        return ScalingHistory(state.entries)
+        return _with_scale_target(book, found) if scales else ScalingHistory(book.entries)
+    if book.entry is None:
+        return ScalingHistory(book.entries)
     code = 200
-    if isinstance(event, Answered) and isinstance(event.request, Update):
-        wanted, code = event.request.obj.spec.replicas, event.response.code
-    if not state.may[0] <= wanted <= state.may[1]:
+    if isinstance(seen, Answered) and isinstance(seen.request, Update):
+        wanted, code = seen.request.obj.spec.replicas, seen.response.code
+    if not book.may[0] <= wanted <= book.may[1]:
         yield (
-            f"{event.sentence()}: the target goes from "
-            f"{state.current_replicas} to {wanted} replicas, but the "
-            f"metrics and scaling behavior require {state.may[0]}"
+            f"{seen.sentence()}: the target goes from "
+            f"{book.current_replicas} to {wanted} replicas, but the "
+            f"metrics and scaling behavior require {book.may[0]}"
         )
     if code == 409:
-        return ScalingHistory(state.entries)
-    wanted = wanted if code < 400 else state.current_replicas
-    rules = [_scaling_rules(state.scaler, direction) for direction in DEFAULT_BEHAVIOR]
+        return ScalingHistory(book.entries)
+    wanted = wanted if code < 400 else book.current_replicas
+    rules = [_scaling_rules(book.scaler, direction) for direction in DEFAULT_BEHAVIOR]
     # Keep the recommendations for the longest window or policy period.
     longest = max(max(window, *(each[2] for each in policies)) for window, policies, _ in rules)
-    kept = (each for each in state.entries[uid] or () if state.now - each.at <= longest)
+    kept = (each for each in book.entries[uid] or () if book.now - each.at <= longest)
     entry = evolve(
-        state.entry, changed=wanted - state.current_replicas, behavior=state.scaler.spec.behavior
+        book.entry, changed=wanted - book.current_replicas, behavior=book.scaler.spec.behavior
     )
-    entries = state.entries.set(uid, (*kept, entry))
-    if isinstance(event, ReconcileRan):
+    entries = book.entries.set(uid, (*kept, entry))
+    if isinstance(seen, ReconcileRan):
         return ScalingHistory(entries)
-    return ScalingHistory(entries, conditions=state.conditions, readings=state.readings)
+    return ScalingHistory(entries, conditions=book.conditions, readings=book.readings)
 
 
 def _check_status(

@@ -44,12 +44,12 @@ def _scale_request(event: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
 
 
 @history("kube", source=f"{HPA_DOCS}", sees=(Asked,), by=(HPA_CONTROLLER,))
-def hpa_respects_min_and_max_replicas(nothing: None, event: Asked) -> Generator[str, None, None]:
+def hpa_respects_min_and_max_replicas(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """An autoscaler scales only to a value between minReplicas and maxReplicas.
 
     Without a metric, it scales only to bring the target back to one of these bounds.
     """
-    found = _scale_request(event)
+    found = _scale_request(seen)
     if found is None:
         return
     scaler, target = found
@@ -60,15 +60,15 @@ def hpa_respects_min_and_max_replicas(nothing: None, event: Asked) -> Generator[
     )
     if not minimum <= wanted <= maximum:
         yield (
-            f"{event.sentence()} with replicas={wanted}, outside minReplicas={minimum} and "
+            f"{seen.sentence()} with replicas={wanted}, outside minReplicas={minimum} and "
             f"maxReplicas={maximum}"
         )
-    pods = event.view.list(Pod, scaler.metadata.namespace)
+    pods = seen.view.list(Pod, scaler.metadata.namespace)
     annotations = [*target.metadata.annotations, *scaler.metadata.annotations]
     annotations += [name for pod in pods for name in pod.metadata.annotations]
     is_measured = any(name.startswith((LOAD_PREFIX, USAGE_PREFIX)) for name in annotations)
     if not is_measured and wanted not in (minimum, maximum):
-        yield f"{event.sentence()} with replicas={wanted}, although no metric is available"
+        yield f"{seen.sentence()} with replicas={wanted}, although no metric is available"
 
 
 @ghost(
@@ -119,17 +119,17 @@ def scaled_on_other_pods(
     sees=(Asked,),
     by=(HPA_CONTROLLER,),
 )
-def hpa_never_scales_up_below_target(nothing: None, event: Asked) -> Generator[str, None, None]:
+def hpa_never_scales_up_below_target(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """An autoscaler does not scale up while CPU utilization is below its target.
 
     Kubernetes multiplies the usage ratio by the number of pods, including surge pods.
     """
-    found = _scale_request(event)
+    found = _scale_request(seen)
     if found is None:
         return
     scaler, target = found
     current, wanted = scaler.status.current_replicas, target.spec.replicas
-    pods = pods_of_scale_target(target, event.view.list(Pod, scaler.metadata.namespace))
+    pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
     used, goal = cpu_utilization(target, pods), target_utilization_of(scaler)
     if (
         used is None
@@ -140,7 +140,7 @@ def hpa_never_scales_up_below_target(nothing: None, event: Asked) -> Generator[s
         return
     if used < goal:
         yield (
-            f"{event.sentence()}: it scales up from {current} to {wanted} replicas, although CPU "
+            f"{seen.sentence()}: it scales up from {current} to {wanted} replicas, although CPU "
             f"utilization is {used}%, below the target of {goal}%"
         )
 
@@ -186,7 +186,7 @@ def _usage_ratios(scaler: HorizontalPodAutoscaler, pods: list[Pod]) -> list[floa
     by=(HPA_CONTROLLER,),
 )
 def hpa_follows_default_scaling_behavior(
-    state: ScaleUpHistory, event: ReconcileBegan | Asked | Answered
+    looks: ScaleUpHistory, seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, ScaleUpHistory]:
     """An autoscaler without a ``behavior`` follows the default stabilization and scale-up limits.
 
@@ -194,46 +194,44 @@ def hpa_follows_default_scaling_behavior(
     usage within 10 % of the target, or from zero replicas. One step at most doubles the replicas,
     or raises them to 4.
     """
-    if isinstance(event, ReconcileBegan):
-        synced = event.view.get(HorizontalPodAutoscaler, str(event.key))
+    if isinstance(seen, ReconcileBegan):
+        synced = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
         if synced is not None and synced.spec.behavior is not None:
             # a shorter window drops recommendations, which do not return with the default one
-            state = evolve(state, raised=state.raised.discard(synced.metadata.uid))
-        return evolve(state, memory=event.memory) if event.memory else ScaleUpHistory()
-    if isinstance(event, Answered):
-        if isinstance(event.request, Get) and event.response.ok:
-            return evolve(state, current=getattr(event.response.obj.spec, "replicas", 0))
+            looks = evolve(looks, raised=looks.raised.discard(synced.metadata.uid))
+        return evolve(looks, memory=seen.memory) if seen.memory else ScaleUpHistory()
+    if isinstance(seen, Answered):
+        if isinstance(seen.request, Get) and seen.response.ok:
+            return evolve(looks, current=getattr(seen.response.obj.spec, "replicas", 0))
         return (
-            ScaleUpHistory()
-            if isinstance(event.request, Update) and not event.response.ok
-            else state
+            ScaleUpHistory() if isinstance(seen.request, Update) and not seen.response.ok else looks
         )
-    found = _scale_request(event)
+    found = _scale_request(seen)
     if found is None or found[0].spec.behavior is not None:
-        return state
-    (scaler, target), current, now = found, state.current, event.view.now
+        return looks
+    (scaler, target), current, now = found, looks.current, seen.view.now
     uid, wanted, spec = scaler.metadata.uid, target.spec.replicas, scaler.spec
-    prefix = f"{event.sentence()}: it scales from {current} to {wanted} replicas"
+    prefix = f"{seen.sentence()}: it scales from {current} to {wanted} replicas"
     if not current and spec.min_replicas:
         yield f"{prefix}, although autoscaling is disabled for a target with 0 replicas"
     if not spec.min_replicas <= current <= spec.max_replicas:
-        return state
+        return looks
     if wanted <= current:
-        raised_to, raised_at = state.raised.get(uid, (0, now))
+        raised_to, raised_at = looks.raised.get(uid, (0, now))
         if wanted < raised_to and now - raised_at < DOWNSCALE_STABILIZATION:
             yield (
                 f"{prefix} only {now - raised_at} s after recommending {raised_to}, within the "
                 f"{DOWNSCALE_STABILIZATION} s downscale stabilization window"
             )
-        return state
+        return looks
     if wanted > max(2 * current, 4):
         yield f"{prefix}, above the limit of {max(2 * current, 4)} for a single scale-up"
-    pods = pods_of_scale_target(target, event.view.list(Pod, scaler.metadata.namespace))
+    pods = pods_of_scale_target(target, seen.view.list(Pod, scaler.metadata.namespace))
     ratios = _usage_ratios(
         scaler, [p for p in pods if p.status.phase == "Running" and not is_deleting(p)]
     )
     measured = [each for each in ratios if each is not None]
-    earlier = state.memory[uid].recommended if uid in state.memory else ()
+    earlier = looks.memory[uid].recommended if uid in looks.memory else ()
     # Otherwise an earlier recommendation, and not the current usage, may explain the scale-up.
     is_new = all(count < wanted for count, _ in earlier)
     # 0.9 and 1.1 bound the default tolerance of 10 %.
@@ -242,4 +240,4 @@ def hpa_follows_default_scaling_behavior(
             f"{prefix}, although the highest measured pod usage is only {max(measured):.0%} of the "
             "target"
         )
-    return evolve(state, raised=state.raised.set(uid, (wanted, now))) if is_new else state
+    return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks

@@ -134,14 +134,14 @@ def _next_schedule_time(cron: CronJob, now: int) -> int | None:
     ghosts=(syncs_in_progress,),
 )
 def cronjob_creates_due_job_and_requeues(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A CronJob creates the Job that is due, and is requeued for its next scheduled time.
 
     With concurrencyPolicy Forbid it waits for its active Jobs instead, and with Replace it first
     deletes them. After a failed request it tries again.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, event):
+    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         name, now, policy = f"CronJob {sync.key}", sync.view.now, cron.spec.concurrency_policy
         active, creates = _still_active_jobs(sync, cron), sync.calls_of(Create)
         deleted = {r.key for r, answer in sync.calls_of(Delete) if answer.ok or answer.code == 404}
@@ -151,8 +151,8 @@ def cronjob_creates_due_job_and_requeues(
         if _was_interrupted(sync, cron):
             # Each call is a (request, response) pair.
             is_gone = sync.calls[-1][1].code == 404
-            if not is_gone and not is_requeued_within(event, 0):
-                yield f"a request in the sync of {name} failed, but {describe_requeue(event)}"
+            if not is_gone and not is_requeued_within(seen, 0):
+                yield f"a request in the sync of {name} failed, but {describe_requeue(seen)}"
             continue
         if cron.spec.suspend or is_deleting(cron):
             continue
@@ -162,8 +162,8 @@ def cronjob_creates_due_job_and_requeues(
         if due is not None and not is_started and not (active and policy == "Forbid"):
             yield f"{name} does not start the Job for the scheduled time {format_time(due)}"
         upcoming = _next_schedule_time(cron, now)
-        if upcoming is not None and not is_requeued_within(event, upcoming - now):
-            yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(event)}"
+        if upcoming is not None and not is_requeued_within(seen, upcoming - now):
+            yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(seen)}"
 
 
 @history(
@@ -174,13 +174,13 @@ def cronjob_creates_due_job_and_requeues(
     ghosts=(syncs_in_progress,),
 )
 def cronjob_sync_updates_status(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """After a sync, a CronJob's status has exactly its running Jobs, last run and last success.
 
     An existing Job with the name of the due one counts as that run only if the CronJob owns it.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, event):
+    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         writes = [request.obj.status for request, _ in sync.calls_of(UpdateStatus)]
         if not writes and not sync.calls_of(Create) and _was_interrupted(sync, cron):
             continue
@@ -255,13 +255,13 @@ def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
     ghosts=(syncs_in_progress,),
 )
 def cronjob_prunes_jobs_to_history_limits(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """Every sync deletes the Jobs beyond the history limits, even of a suspended CronJob.
 
     It deletes another Job only to replace it with a new one, and never orphans a Job's pods.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, event):
+    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         prunable, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
         deletions = {request.key: request for request, _ in sync.calls_of(Delete)}
         for key in sorted(prunable - deletions.keys()):
@@ -285,13 +285,13 @@ def cronjob_prunes_jobs_to_history_limits(
     ghosts=(syncs_in_progress,),
 )
 def cronjob_job_name_encodes_scheduled_time(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job's name ends in its scheduled minute, so that no second Job can exist for that time.
 
     The Job also has the annotations of its template.
     """
-    for sync, cron in _finished_sync_and_cron_job(syncs, event):
+    for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         for request, _ in sync.calls_of(Create):
             metadata, prefix = request.obj.metadata, f"CronJob {sync.key} creates a Job"
             due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0

@@ -41,17 +41,17 @@ from wavetank.model.interface import Action
     by=(CRON_JOB_CONTROLLER,),
 )
 def cronjob_starts_only_latest_run_within_deadline(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A CronJob creates a Job only for its most recent scheduled time, within the starting
     deadline.
 
     It creates none while it is suspended or being deleted.
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, Create) or not isinstance(request.obj, Job):
         return
-    cron, now, prefix = event.view.get(CronJob, str(event.key)), event.view.now, event.sentence()
+    cron, now, prefix = seen.view.get(CronJob, str(seen.key)), seen.view.now, seen.sentence()
     due = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
     if cron is None or due is None:
         yield f"{prefix}, but the Job has no cronjob-scheduled-timestamp annotation or no CronJob"
@@ -91,26 +91,26 @@ def cronjob_starts_only_latest_run_within_deadline(
     "kube", source=f"{CRON_JOB_DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
 def cronjob_forbid_prevents_concurrent_jobs(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """With concurrencyPolicy Forbid, no Job is created while one in status.active is unfinished.
 
     The controller does not know of a Job that the cached status does not list yet.
     """
-    if event.process != CRON_JOB_CONTROLLER or not isinstance(event.request, Create):
+    if seen.process != CRON_JOB_CONTROLLER or not isinstance(seen.request, Create):
         return
-    cron = event.view.get(CronJob, str(event.key))
+    cron = seen.view.get(CronJob, str(seen.key))
     if cron is None or cron.spec.concurrency_policy != "Forbid":
         return
     active = {each.uid for each in cron.status.active}
-    for job in event.view.managed_by(Job, cron.metadata.uid):
+    for job in seen.view.managed_by(Job, cron.metadata.uid):
         if job.metadata.uid not in active:
             continue
         if not find_true_condition(job.status, "Complete") and not find_true_condition(
             job.status, "Failed"
         ):
             yield (
-                f"{event.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
+                f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
                 "is still running"
             )
 
@@ -123,30 +123,28 @@ def cronjob_forbid_prevents_concurrent_jobs(
     by=(CRON_JOB_CONTROLLER,),
 )
 def cronjob_replace_deletes_running_jobs_first(
-    gone: tuple[str, ...], event: ReconcileBegan | Asked | Answered
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, tuple[str, ...]]:
     """With concurrencyPolicy Replace, running Jobs are deleted before the next one is created.
 
     A cached Job needs no deletion if a live read shows that it is gone.
     """
-    if isinstance(event, ReconcileBegan):
+    if isinstance(seen, ReconcileBegan):
         # The monitor's state is the keys of the Jobs that this sync has deleted or found missing.
         return ()
-    request = event.request
-    if isinstance(event, Answered):
+    request = seen.request
+    if isinstance(seen, Answered):
         return (
-            (*gone, request.key)
-            if isinstance(request, Get) and event.response.code == 404
-            else gone
+            (*gone, request.key) if isinstance(request, Get) and seen.response.code == 404 else gone
         )
     if isinstance(request, Delete):
         return (*gone, request.key)
-    cron = event.view.get(CronJob, str(event.key))
+    cron = seen.view.get(CronJob, str(seen.key))
     if not isinstance(request, Create) or cron is None:
         return gone
     if cron.spec.concurrency_policy == "Replace":
         for each in cron.status.active:
-            job = event.view.get(Job, f"{each.namespace}/{each.name}")
+            job = seen.view.get(Job, f"{each.namespace}/{each.name}")
             if (
                 job is None
                 or not is_controlled_by(job, cron)
@@ -158,7 +156,7 @@ def cronjob_replace_deletes_running_jobs_first(
                 job.status, "Failed"
             ):
                 yield (
-                    f"{event.sentence()} without first deleting the running Job {each.name}, "
+                    f"{seen.sentence()} without first deleting the running Job {each.name}, "
                     "although concurrencyPolicy is Replace"
                 )
     return gone
@@ -166,25 +164,25 @@ def cronjob_replace_deletes_running_jobs_first(
 
 @history("kube", source=f"{CRON_JOB_DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
 def cronjob_status_active_lists_running_jobs(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A CronJob's status.active keeps its running Jobs and drops finished ones.
 
     lastSuccessfulTime covers the latest success.
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, CronJob):
         return
-    cron, cached = request.obj, event.view.get(CronJob, str(event.key))
+    cron, cached = request.obj, seen.view.get(CronJob, str(seen.key))
     if cached is None:
         return
-    jobs = {job.metadata.uid: job for job in event.view.managed_by(Job, cron.metadata.uid)}
+    jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
     for each in cron.status.active:
         job = jobs.get(each.uid)
         if job is not None and (
             find_true_condition(job.status, "Complete") or find_true_condition(job.status, "Failed")
         ):
-            yield f"{event.sentence()}: status.active lists Job {each.name}, which has finished"
+            yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
     for each in cached.status.active:
         job = jobs.get(each.uid)
@@ -194,11 +192,11 @@ def cronjob_status_active_lists_running_jobs(
             or find_true_condition(job.status, "Failed")
         )
         if not has_ended and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
-            yield f"{event.sentence()}: status.active drops Job {each.name}, which is still running"
+            yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
     completion_times = [job.status.completion_time or 0 for job in jobs.values()]
     if max(completion_times, default=0) > (cron.status.last_successful_time or 0):
         yield (
-            f"{event.sentence()}: status.lastSuccessfulTime does not reflect the Job that "
+            f"{seen.sentence()}: status.lastSuccessfulTime does not reflect the Job that "
             f"completed at {format_time(max(completion_times))}"
         )
 
@@ -207,17 +205,17 @@ def cronjob_status_active_lists_running_jobs(
     "kube", source=f"{CRON_JOB_DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
 )
 def cronjob_prunes_only_oldest_finished_jobs(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
 
     It deletes a running Job only under concurrencyPolicy Replace. That policy deletes by the names
     in status.active, whichever Jobs have those names now (``syncCronJob``).
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, Delete) or request.kind != Job.kind:
         return
-    cron, job = event.view.get(CronJob, str(event.key)), event.view.get(Job, request.key)
+    cron, job = seen.view.get(CronJob, str(seen.key)), seen.view.get(Job, request.key)
     if cron is None or job is None:
         return
     owner = controller_of(job)
@@ -228,22 +226,22 @@ def cronjob_prunes_only_oldest_finished_jobs(
     ):
         return
     if owner is None or owner.uid != cron.metadata.uid:
-        yield f"{event.sentence()}, but the CronJob does not own that Job"
+        yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for outcome in ("Complete", "Failed"):
         if find_true_condition(job.status, outcome):
-            jobs = event.view.managed_by(Job, cron.metadata.uid)
+            jobs = seen.view.managed_by(Job, cron.metadata.uid)
             same_outcome = [each for each in jobs if find_true_condition(each.status, outcome)]
             younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
             if len(younger) <= history_limit_of(cron, outcome):
                 yield (
-                    f"{event.sentence()}, although it is within the history limit of "
+                    f"{seen.sentence()}, although it is within the history limit of "
                     f"{history_limit_of(cron, outcome)} ({outcome} Jobs at least as recent: "
                     f"{len(younger)})"
                 )
             return
     if cron.spec.concurrency_policy != "Replace":
         yield (
-            f"{event.sentence()}, although the Job is still running and concurrencyPolicy is not "
+            f"{seen.sentence()}, although the Job is still running and concurrencyPolicy is not "
             "Replace"
         )
 

@@ -59,14 +59,14 @@ INDEX_ENV_VARIABLE = "JOB_COMPLETION_INDEX"
     ghosts=(syncs_in_progress,),
 )
 def job_respects_parallelism_and_completions(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job creates no pod beyond its parallelism or its remaining completions.
 
     It creates none for an index that has finished or has a pod, and none once its outcome is
     decided. With podReplacementPolicy Failed, a terminating pod still holds its place.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not sync.created:
         return
     # The vacancies are the indexes that need a pod. A pod without an index has -1.
@@ -109,14 +109,14 @@ def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_deletes_exactly_surplus_pods(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job deletes exactly the active pods that it has no use for, the least advanced first.
 
     Once its outcome is decided, it deletes all of them. Otherwise it first removes the tracking
     finalizer, so that a pod deleted by suspension or scaling does not count as failed.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not (sync.active or sync.deleted):
         return
     for key in sorted(sync.deleted.keys() - map(key_of, sync.active)):
@@ -151,17 +151,17 @@ def job_deletes_exactly_surplus_pods(
     ghosts=(syncs_in_progress,),
 )
 def job_sync_updates_pod_counts(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """Every sync leaves current counts of the active, ready and terminating pods in the status.
 
     After a failed request, the counts may be those from before the sync, but never assume that the
     request took effect. The key is then requeued.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
-    if sync.errors and event.requeue_after is None:
+    if sync.errors and seen.requeue_after is None:
         yield f"a request in the sync of {sync.name} failed, but it is not requeued"
     created = sum(response.ok for request, response in sync.calls if isinstance(request, Create))
     staying = [pod for pod in sync.active if not is_ok_or_not_found(sync.deleted.get(key_of(pod)))]
@@ -213,14 +213,14 @@ def _missing_indexed_pod_fields(sync: JobSync, pod: Pod) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_pod_metadata_matches_template(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A new Job pod has the annotations and finalizers of its template.
 
     In an Indexed Job, it also has its index in a label, its hostname and an environment variable,
     and the failure counts of its index in annotations.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     for pod in sync.created:
@@ -250,22 +250,22 @@ FinishedJobs = frozenset[tuple[str, str]]
     ghosts=(syncs_in_progress,),
 )
 def job_not_resynced_after_finishing(
-    finished: FinishedJobs, event: ReconcileRan, syncs: ControllerSyncs
+    finished: FinishedJobs, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FinishedJobs]:
     """A controller that has marked a Job finished leaves it alone, even if its cache is stale.
 
     After a restart, it knows only what its cache shows.
     """
-    sync = syncs.get(event.process)
+    sync = syncs.get(seen.process)
     job = None if sync is None else sync.view.get(Job, sync.key)
     if sync is None or job is None:
         return finished
-    entry = event.process, job.metadata.uid
+    entry = seen.process, job.metadata.uid
     if entry in finished:
         if job.metadata.uid not in sync.memory or terminal_condition(job.status):
             finished -= {entry}
         elif any(isinstance(request, Create | UpdateStatus) for request, _ in sync.calls):
-            yield f"{event.process} works on Job {sync.key}, which it has already marked finished"
+            yield f"{seen.process} works on Job {sync.key}, which it has already marked finished"
     for request, response in sync.calls_of(UpdateStatus):
         if response.ok and terminal_condition(request.obj.status):
             finished |= {entry}
@@ -282,7 +282,7 @@ def job_not_resynced_after_finishing(
     needs=runs_controllers(JOB_CONTROLLER),
 )
 def job_creates_no_surplus_despite_cache_lag(
-    uncached: FrozenMap[str, str], event: ReconcileBegan | Asked | Answered | ApiEvent
+    hidden: FrozenMap[str, str], seen: ReconcileBegan | Asked | Answered | ApiEvent
 ) -> Generator[str, None, FrozenMap[str, str]]:
     """A Job creates no pod beyond its parallelism, counting created pods not yet in its cache.
 
@@ -290,47 +290,47 @@ def job_creates_no_surplus_despite_cache_lag(
     waiting after five minutes.
     """
     # The monitor's state maps the key of each created pod that is not yet cached to its Job's UID.
-    if isinstance(event, ApiEvent):
-        if event.kind != Pod.kind or event.by != JOB_CONTROLLER or event.verb == "deleted":
-            return uncached.discard(event.key) if event.verb == "deleted" else uncached
-        owner = controller_of(event.obj)
-        is_created = event.verb == "created" and owner is not None
-        return uncached.set(event.key, owner.uid) if is_created and owner is not None else uncached
-    if event.process != JOB_CONTROLLER:
-        return uncached
-    if isinstance(event, Answered):
-        return uncached if event.response.ok else FrozenMap()
-    if not event.memory:
+    if isinstance(seen, ApiEvent):
+        if seen.kind != Pod.kind or seen.by != JOB_CONTROLLER or seen.verb == "deleted":
+            return hidden.discard(seen.key) if seen.verb == "deleted" else hidden
+        owner = controller_of(seen.obj)
+        is_created = seen.verb == "created" and owner is not None
+        return hidden.set(seen.key, owner.uid) if is_created and owner is not None else hidden
+    if seen.process != JOB_CONTROLLER:
+        return hidden
+    if isinstance(seen, Answered):
+        return hidden if seen.response.ok else FrozenMap()
+    if not seen.memory:
         return FrozenMap()
-    job = event.view.get(Job, str(event.key))
+    job = seen.view.get(Job, str(seen.key))
     if job is None:
-        return uncached
+        return hidden
     uid = job.metadata.uid
-    expectations = event.memory.get(uid)
-    waited = 0 if expectations is None else event.view.now - expectations.since
+    expectations = seen.memory.get(uid)
+    waited = 0 if expectations is None else seen.view.now - expectations.since
     if waited > EXPECTATIONS_TIMEOUT:
         return FrozenMap()
-    uncached = FrozenMap(
-        {key: job_uid for key, job_uid in uncached.items() if event.view.get(Pod, key) is None}
+    hidden = FrozenMap(
+        {key: job_uid for key, job_uid in hidden.items() if seen.view.get(Pod, key) is None}
     )
-    if isinstance(event, Asked) and isinstance(event.request, Create):
+    if isinstance(seen, Asked) and isinstance(seen.request, Create):
         terminal_phases = ("Succeeded", "Failed")
         running = [
             p
-            for p in selected_dependents(event.view, job, Pod)
+            for p in selected_dependents(seen.view, job, Pod)
             if p.status.phase not in terminal_phases and not is_deleting(p)
         ]
-        pending = sum(job_uid == uid for job_uid in uncached.values())
+        pending = sum(job_uid == uid for job_uid in hidden.values())
         limit = 1 if job.spec.parallelism is None else job.spec.parallelism
         if len(running) + pending >= limit:
             # a late event explains only an excess that the cache does not show
             yield with_subject(
                 uid if len(running) < limit else None,
-                f"{event.sentence()}, exceeding parallelism={limit}: its cache shows "
+                f"{seen.sentence()}, exceeding parallelism={limit}: its cache shows "
                 f"{format_count(len(running), 'active pod')}, and it has created {pending} more "
                 "that the cache does not show yet",
             )
-    return uncached
+    return hidden
 
 
 @history(
@@ -340,18 +340,18 @@ def job_creates_no_surplus_despite_cache_lag(
     by=("job-controller",),
 )
 def job_pod_has_tracking_finalizer_and_free_index(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A new Job pod has the tracking finalizer and, if indexed, an index that is not done or in
     use.
 
     No pod is created for a Job that is suspended or being deleted.
     """
-    found = created_dependent(event)
+    found = created_dependent(seen)
     if found is None or not isinstance(found[0], Job):
         return
     job, pod = found
-    prefix, spec = event.sentence(), job.spec
+    prefix, spec = seen.sentence(), job.spec
     if JOB_TRACKING_FINALIZER not in pod.metadata.finalizers:
         yield (
             f"{prefix} without the finalizer {JOB_TRACKING_FINALIZER}, so the pod may never be "
@@ -373,7 +373,7 @@ def job_pod_has_tracking_finalizer_and_free_index(
     if pod.metadata.generate_name != f"{job.metadata.name}-{index}-":
         yield f"{prefix}, but the pod's generateName does not contain its completion index {index}"
     is_done = int(index) in parse_indexes(job.status.completed_indexes)
-    for other in selected_dependents(event.view, job, Pod):
+    for other in selected_dependents(seen.view, job, Pod):
         if other.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION) != index:
             continue
         phase = other.status.phase

@@ -67,14 +67,14 @@ def _applicable_outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     ghosts=(syncs_in_progress,),
 )
 def job_ends_exactly_when_policy_requires(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
 
     The controller defers this to the next sync if it could not delete a pod or has unfulfilled
     expectations (``syncJob``). It requeues the Job in time for its deadline.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     outcomes = _applicable_outcomes(sync)
@@ -91,8 +91,8 @@ def job_ends_exactly_when_policy_requires(
     for (type, reason), why in outcomes.items() if sync.concludes and not reported else ():
         yield f"{sync.name} keeps running, but should get {type} with reason {reason}: {why}"
     time_left = sync.seconds_to_deadline
-    if not outcomes and time_left is not None and not is_requeued_within(event, time_left):
-        yield f"{sync.name} reaches its deadline in {time_left} s, but {describe_requeue(event)}"
+    if not outcomes and time_left is not None and not is_requeued_within(seen, time_left):
+        yield f"{sync.name} reaches its deadline in {time_left} s, but {describe_requeue(seen)}"
 
 
 @history(
@@ -103,13 +103,13 @@ def job_ends_exactly_when_policy_requires(
     ghosts=(syncs_in_progress,),
 )
 def job_finishes_once_all_pods_terminated(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job becomes Complete or Failed exactly when all its pods have terminated and are counted.
 
     That condition has the reason of the SuccessCriteriaMet or FailureTarget condition before it.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or len(sync.tracked) > MAX_PODS_PER_SYNC:
         return
     status, uncounted = sync.status, uncounted_pods(sync.status)
@@ -137,13 +137,13 @@ def job_finishes_once_all_pods_terminated(
     ghosts=(syncs_in_progress,),
 )
 def job_suspension_updates_condition_and_start_time(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Suspended condition follows the spec, and startTime is the last start or resumption.
 
     The condition changes only in a sync that also deletes or creates the pods.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     job, status = sync.job, sync.status
@@ -237,15 +237,15 @@ BACKOFF_DOCS = f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index
     ghosts=(syncs_in_progress,),
 )
 def job_replaces_failed_pods_with_backoff(
-    streaks: FailureStreaks, event: ReconcileRan, syncs: ControllerSyncs
+    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FailureStreaks]:
     """A Job waits 10 s before it replaces a failed pod, and twice as long after each next failure.
 
     A success or a restart of the controller resets the delay. With backoffLimitPerIndex, each index
     has its own.
     """
-    waits, streaks = _remaining_backoffs(streaks, event, syncs)
-    if sync := finished_job_sync(syncs, event):
+    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
+    if sync := finished_job_sync(syncs, seen):
         for index in sorted(set(map(completion_index, sync.created))):
             if time_left := waits.get(index):
                 yield (
@@ -263,11 +263,11 @@ def job_replaces_failed_pods_with_backoff(
     ghosts=(syncs_in_progress,),
 )
 def job_creates_missing_pods_after_backoff(
-    streaks: FailureStreaks, event: ReconcileRan, syncs: ControllerSyncs
+    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Generator[str, None, FailureStreaks]:
     """A Job creates every missing pod whose backoff is over, or is requeued until one is."""
-    waits, streaks = _remaining_backoffs(streaks, event, syncs)
-    sync = finished_job_sync(syncs, event)
+    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not waits or Create in sync.errors:
         return streaks
     due = Counter(index for index in sync.vacancies if not waits[index])
@@ -276,6 +276,6 @@ def job_creates_missing_pods_after_backoff(
             f"{sync.name} does not create {_describe_pod(index)}, although no backoff is left and "
             f"only {len(sync.active) + len(sync.created)} of {sync.wanted} are active"
         )
-    if not due and not is_requeued_within(event, time_left := min(waits.values())):
-        yield f"the backoff of {sync.name} ends in {time_left} s, but {describe_requeue(event)}"
+    if not due and not is_requeued_within(seen, time_left := min(waits.values())):
+        yield f"the backoff of {sync.name} ends in {time_left} s, but {describe_requeue(seen)}"
     return streaks

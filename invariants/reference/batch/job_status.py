@@ -198,7 +198,7 @@ def job_counts_each_pod_once(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    finished: FinishedPods,
+    ended: FinishedPods,
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than there have been.
 
@@ -208,8 +208,8 @@ def job_counts_each_pod_once(
     for name, job, _ in updated_jobs(tuple(each for each in observed if each.by != KUBECTL)):
         uid, counts = job.metadata.uid, reported_counts(job.status)
         for outcome, count, pods in (
-            ("succeeded", counts[0], finished.well),
-            ("failed", counts[1], finished.badly),
+            ("succeeded", counts[0], ended.well),
+            ("failed", counts[1], ended.badly),
         ):
             actual = sum(owner == uid for owner, _ in pods)
             if count > actual:
@@ -231,7 +231,7 @@ def job_complete_or_failed_condition_is_justified(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    finished: FinishedPods,
+    ended: FinishedPods,
 ) -> Iterator[str]:
     """A Job completes only with enough succeeded pods, and fails only for a limit that applies.
 
@@ -251,14 +251,14 @@ def job_complete_or_failed_condition_is_justified(
         )
         if complete is not None and complete.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
-            actual = sum(owner == uid for owner, _ in finished.well)
+            actual = sum(owner == uid for owner, _ in ended.well)
             if actual < wanted:
                 yield f"{name} is marked Complete with only {actual} of {wanted} completions"
         if failed is None:
             continue
         restarts_in_place = spec.template.spec.restart_policy == "OnFailure"
         if failed.reason == "BackoffLimitExceeded" and not restarts_in_place:
-            actual = sum(owner == uid for owner, _ in finished.badly)
+            actual = sum(owner == uid for owner, _ in ended.badly)
             if actual <= spec.backoff_limit:
                 yield (
                     f"{name} failed with reason BackoffLimitExceeded after only "
@@ -297,45 +297,45 @@ WritesByProcess = FrozenMap[str, SyncWrites]
     by=(JOB_CONTROLLER,),
 )
 def job_status_matches_cache(
-    syncs: WritesByProcess, event: ReconcileBegan | Asked | Answered
+    syncs: WritesByProcess, seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, WritesByProcess]:
     """A Job's status counts its cached pods, plus those just created and minus those just deleted.
 
     A finished Job has no active or terminating pods. completionTime is set exactly when it is
     complete, and startTime unless it is suspended.
     """
-    if isinstance(event, ReconcileBegan):
-        return syncs.discard(event.process)
-    request, writes = event.request, syncs.get(event.process, SyncWrites())
-    if isinstance(event, Answered):
+    if isinstance(seen, ReconcileBegan):
+        return syncs.discard(seen.process)
+    request, writes = seen.request, syncs.get(seen.process, SyncWrites())
+    if isinstance(seen, Answered):
         deleted = (*writes.deleted, request.key) if isinstance(request, Delete) else writes.deleted
         created = writes.made + isinstance(request, Create)
         return syncs.set(
-            event.process, SyncWrites(created, deleted, writes.well and event.response.ok)
+            seen.process, SyncWrites(created, deleted, writes.well and seen.response.ok)
         )
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job) or not writes.well:
         return syncs
     job, status = request.obj, request.obj.status
-    if selects_cached_orphan(event.view, job, Pod):
+    if selects_cached_orphan(seen.view, job, Pod):
         return syncs
-    owned = selected_dependents(event.view, job, Pod)
+    owned = selected_dependents(seen.view, job, Pod)
     pods = [p for p in owned if not is_terminal(p)]
     staying = [pod for pod in pods if is_active(pod) and key_of(pod) not in writes.deleted]
     expected = len(staying) + writes.made, sum(map(is_ready, staying)), len(pods) - len(staying)
     reported = status.active, status.ready, status.terminating
     if reported != expected:
         yield (
-            f"{event.sentence()} with active={status.active}, ready={status.ready}, "
+            f"{seen.sentence()} with active={status.active}, ready={status.ready}, "
             f"terminating={status.terminating}; expected active={expected[0]}, "
             f"ready={expected[1]}, terminating={expected[2]}"
         )
     if terminal_condition(status) and any(expected):
         yield (
-            f"{event.sentence()}: the Job is marked finished while it still has active or "
+            f"{seen.sentence()}: the Job is marked finished while it still has active or "
             "terminating pods"
         )
     if (status.completion_time is None) != (find_true_condition(status, "Complete") is None):
-        yield f"{event.sentence()}: completionTime must be set if and only if the Job is Complete"
+        yield f"{seen.sentence()}: completionTime must be set if and only if the Job is Complete"
     if status.start_time is None and not job.spec.suspend:
-        yield f"{event.sentence()}: the Job is not suspended, but has no startTime"
+        yield f"{seen.sentence()}: the Job is not suspended, but has no startTime"
     return syncs

@@ -97,13 +97,13 @@ def _must_remove_finalizer(sync: JobSync, pod: Pod) -> bool | None:
     ghosts=(syncs_in_progress,),
 )
 def job_removes_pod_finalizer_once_recorded(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod loses its tracking finalizer as soon as it has finished and the status records it.
 
     It keeps the finalizer until then, unless the Job deletes it as surplus.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not sync.tracked:
         return
     pods, stored = {key_of(pod): pod for pod in sync.tracked}, sync.job.status
@@ -116,7 +116,7 @@ def job_removes_pod_finalizer_once_recorded(
         if has_tracking_finalizer(request.obj):  # an adoption
             pods[key_of(pod)] = pod
             continue
-        prefix = f"{event.process} removes the tracking finalizer of pod {key_of(pod)}"
+        prefix = f"{seen.process} removes the tracking finalizer of pod {key_of(pod)}"
         if _must_remove_finalizer(sync, pod) is False:
             yield f"{prefix}, which has not finished or whose index still needs its failure count"
         elif not _is_recorded_in_status(sync, pod, stored):
@@ -135,14 +135,14 @@ def job_removes_pod_finalizer_once_recorded(
     ghosts=(syncs_in_progress,),
 )
 def job_counters_match_uncounted_terminated_pods(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod enters uncountedTerminatedPods under its real outcome, and leaves it for that counter.
 
     It leaves exactly when its tracking finalizer is gone. The index lists of an Indexed Job name
     exactly the completed and the failed indexes.
     """
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     pods = {pod.metadata.uid: pod for pod in sync.tracked}
@@ -259,19 +259,19 @@ def job_counts_pod_only_after_finalizer_removal(
     ghosts=(syncs_in_progress,),
 )
 def job_sync_skips_unmanaged_jobs_and_foreign_pods(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Job controller leaves alone a finished or externally managed Job, and other Jobs' pods.
 
     It may remove the tracking finalizer from a pod whose Job is finished or gone.
     """
-    sync = syncs.get(event.process)
+    sync = syncs.get(seen.process)
     if sync is None or not sync.calls:
         return
     view, job = sync.view, sync.view.get(Job, sync.key)
     must_skip = job is None or is_managed_externally(job) or terminal_condition(job.status)
     if must_skip and any(isinstance(r, Create | Delete | UpdateStatus) for r, _ in sync.calls):
-        yield f"{event.process} works on Job {sync.key}, which is finished or not its to manage"
+        yield f"{seen.process} works on Job {sync.key}, which is finished or not its to manage"
     for request, _ in sync.calls_of(Update):
         pod = view.get(Pod, key_of(request.obj))
         owner = None if pod is None else controller_of(pod)
@@ -283,7 +283,7 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
         is_running = other is not job and terminal_condition(other.status) is None
         if is_running or is_managed_externally(other):
             yield (
-                f"{event.process} updates pod {key_of(pod)} in a sync of {sync.key}, although Job "
+                f"{seen.process} updates pod {key_of(pod)} in a sync of {sync.key}, although Job "
                 f"{key_of(other)} is running or managed externally"
             )
 
@@ -296,13 +296,13 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
     ghosts=(syncs_in_progress,),
 )
 def job_adopts_and_releases_pods_by_selector(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job adopts the orphans that it selects, tracks them, and releases other pods."""
-    sync = finished_job_sync(syncs, event)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or is_deleting(sync.job):
         return
-    job, view = sync.job, syncs[event.process].view
+    job, view = sync.job, syncs[seen.process].view
     updates = [request.obj for request, _ in sync.calls if isinstance(request, Update)]
     adopted = {key_of(p) for p in updates if is_controlled_by(p, job) and has_tracking_finalizer(p)}
     released = {key_of(pod) for pod in updates if not is_controlled_by(pod, job)}

@@ -37,14 +37,14 @@ from wavetank.model.interface import Action
     ghosts=(syncs_in_progress,),
 )
 def job_deleted_when_ttl_expires(
-    nothing: None, event: ReconcileRan, syncs: ControllerSyncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job is deleted with its pods once its time to live expires, and is requeued until then.
 
     The deletion names the UID of the Job that was last read, and is not repeated while that Job is
     terminating.
     """
-    sync = syncs.get(event.process)
+    sync = syncs.get(seen.process)
     if sync is None:
         return
     job, deletions = sync.view.get(Job, sync.key), sync.calls_of(Delete)
@@ -54,15 +54,15 @@ def job_deleted_when_ttl_expires(
     expiry = None if job is None or is_deleting(job) else expiry_time(job)
     if job is None or expiry is None:
         if deletions:
-            yield f"{event.process} deletes Job {sync.key}, which is terminating or does not expire"
+            yield f"{seen.process} deletes Job {sync.key}, which is terminating or does not expire"
     elif (time_left := expiry - sync.view.now) > 0:
-        if not is_requeued_within(event, time_left):
-            yield f"Job {sync.key} expires in {time_left} s, but {describe_requeue(event)}"
+        if not is_requeued_within(seen, time_left):
+            yield f"Job {sync.key} expires in {time_left} s, but {describe_requeue(seen)}"
     elif not deletions:
-        yield f"{event.process} does not delete Job {sync.key}, which has expired"
+        yield f"{seen.process} does not delete Job {sync.key}, which has expired"
     for request, _ in deletions:
         if job and (request.uid, request.propagation) != (job.metadata.uid, "Foreground"):
-            yield f"{event.process} must delete Job {sync.key} by its UID and in the foreground"
+            yield f"{seen.process} must delete Job {sync.key} by its UID and in the foreground"
 
 
 @transition(

@@ -42,29 +42,29 @@ def _without_completion_index(container: Any) -> Any:
     by=tuple(WORKLOAD_KINDS),
 )
 def workload_dependent_has_owner_and_template(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """An object that a workload controller creates is controlled by its owner and has its template.
 
     It is also in the owner's namespace, matches the owner's selector, and sets blockOwnerDeletion.
     """
-    found = created_dependent(event)
+    found = created_dependent(seen)
     if found is None:
         return
     owner, obj = found
-    metadata, prefix = obj.metadata, event.sentence()
+    metadata, prefix = obj.metadata, seen.sentence()
     references = [(each.uid, each.controller) for each in metadata.owner_references]
     if references != [(owner.metadata.uid, True)]:
         yield (
             f"{prefix}, but its ownerReferences are not exactly one controller reference to "
-            f"{owner.kind} {event.key}"
+            f"{owner.kind} {seen.key}"
         )
     elif not metadata.owner_references[0].block_owner_deletion:
         yield (
-            f"{prefix} without blockOwnerDeletion in its ownerReference to {owner.kind} {event.key}"
+            f"{prefix} without blockOwnerDeletion in its ownerReference to {owner.kind} {seen.key}"
         )
     if metadata.namespace != owner.metadata.namespace:
-        yield f"{prefix} outside the namespace of its owner {owner.kind} {event.key}"
+        yield f"{prefix} outside the namespace of its owner {owner.kind} {seen.key}"
     template: Any
     if isinstance(owner, CronJob):
         template, spec_matches = owner.spec.job_template, obj.spec == owner.spec.job_template.spec
@@ -78,7 +78,7 @@ def workload_dependent_has_owner_and_template(
             map(_without_completion_index, obj.spec.containers)
         ) == list(map(_without_completion_index, template.spec.containers))
     if not spec_matches:
-        yield f"{prefix}, but its spec does not match the template of {owner.kind} {event.key}"
+        yield f"{prefix}, but its spec does not match the template of {owner.kind} {seen.key}"
     # The controller sets this label itself, whatever the template has.
     hash_labels = {"Deployment": "pod-template-hash", "DaemonSet": "controller-revision-hash"}
     labels = template.metadata.labels.discard(hash_labels.get(owner.kind, "")).items()
@@ -90,7 +90,7 @@ def workload_dependent_has_owner_and_template(
     if not isinstance(owner, CronJob) and not selector_matches(
         owner.spec.selector, metadata.labels
     ):
-        yield f"{prefix}, but its labels do not match the selector of {owner.kind} {event.key}"
+        yield f"{prefix}, but its labels do not match the selector of {owner.kind} {seen.key}"
 
 
 def _pod_template_mismatches(owner: Any, pod: Any) -> Iterator[str]:
@@ -140,25 +140,25 @@ SlowStartBatches = FrozenMap[str, SlowStartBatch]
     by=SLOW_START_CONTROLLERS,
 )
 def workload_creates_pods_in_slow_start_batches(
-    batches: SlowStartBatches, event: ReconcileBegan | Answered
+    making: SlowStartBatches, seen: ReconcileBegan | Answered
 ) -> Generator[str, None, SlowStartBatches]:
     """Pods are created in batches of 1, 2, 4 and so on, and a batch with a failure is the last."""
-    if isinstance(event, ReconcileBegan):
-        return batches.discard(event.process)
-    if not isinstance(event.request, Create) or not isinstance(event.request.obj, Pod):
-        return batches
-    so_far = batches.get(event.process, SlowStartBatch())
+    if isinstance(seen, ReconcileBegan):
+        return making.discard(seen.process)
+    if not isinstance(seen.request, Create) or not isinstance(seen.request.obj, Pod):
+        return making
+    so_far = making.get(seen.process, SlowStartBatch())
     requested, limit = so_far.asked + 1, so_far.most
     if limit and requested > limit:
         yield (
-            f"{event.sentence()}: this is pod creation "
+            f"{seen.sentence()}: this is pod creation "
             f"{requested} of the reconcile, but slow start "
             f"must stop after {limit}, because a creation in that batch failed"
         )
-    if not limit and not event.response.ok:
+    if not limit and not seen.response.ok:
         # Batches of 1, 2, 4, ... end after 1, 3, 7, ... requests.
         limit = 2 ** requested.bit_length() - 1
-    return batches.set(event.process, SlowStartBatch(requested, limit))
+    return making.set(seen.process, SlowStartBatch(requested, limit))
 
 
 ADOPTED_KINDS = (Pod.kind, ReplicaSet.kind, "ControllerRevision")
@@ -176,12 +176,12 @@ ADOPTED_KINDS = (Pod.kind, ReplicaSet.kind, "ControllerRevision")
         "job-controller",
     ),
 )
-def workload_adopts_only_matching_orphans(nothing: None, event: Asked) -> Iterator[str]:
+def workload_adopts_only_matching_orphans(nothing: None, seen: Asked) -> Iterator[str]:
     """A workload adopts only orphans that it selects, and releases only objects that it does not.
 
     It does neither while its cache shows that it is being deleted.
     """
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if not isinstance(request, Update) or request.obj.kind not in ADOPTED_KINDS:
         return
     cached = view.get(request.obj.kind, key_of(request.obj))
@@ -195,17 +195,17 @@ def workload_adopts_only_matching_orphans(nothing: None, event: Asked) -> Iterat
     owner = view.get(reference.kind, f"{cached.metadata.namespace}/{reference.name}")
     if owner is None or is_deleting(owner):
         yield (
-            f"{event.sentence()} to adopt or release it for {reference.kind} {reference.name}, "
+            f"{seen.sentence()} to adopt or release it for {reference.kind} {reference.name}, "
             "which is being deleted or is not in that namespace"
         )
     elif new is None and selects_object(owner, cached):
         yield (
-            f"{event.sentence()} to release it from {reference.kind} {reference.name}, although "
+            f"{seen.sentence()} to release it from {reference.kind} {reference.name}, although "
             "the selector still matches"
         )
     elif new and (old or is_deleting(cached) or not selects_object(owner, cached)):
         yield (
-            f"{event.sentence()} to adopt it for {reference.kind} {reference.name}, although it "
+            f"{seen.sentence()} to adopt it for {reference.kind} {reference.name}, although it "
             "already has a controller, is being deleted or does not match the selector"
         )
 
@@ -218,44 +218,40 @@ def workload_adopts_only_matching_orphans(nothing: None, event: Asked) -> Iterat
     only=Only(requests=(Get, Update)),
 )
 def workload_rereads_owner_before_adopting(
-    read_uids: FrozenMap[str, tuple[str, ...]], event: ReconcileBegan | Asked | Answered
+    found: FrozenMap[str, tuple[str, ...]], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, FrozenMap[str, tuple[str, ...]]]:
     """A controller adopts an orphan only after a live read in the same sync has found the owner.
 
     The owner must not be terminating. Users and PersistentVolumeClaims are exempt.
     """
     # The monitor's state holds, by process, the UIDs that live reads found in the current sync.
-    name = str(event.process)
-    if isinstance(event, ReconcileBegan):
-        return read_uids.discard(name) if name in read_uids else read_uids
-    if isinstance(event, Answered):
-        if not isinstance(event.request, Get):  # responses to HTTP clients carry no model objects
-            return read_uids
-        live = event.response.obj
+    name = str(seen.process)
+    if isinstance(seen, ReconcileBegan):
+        return found.discard(name) if name in found else found
+    if isinstance(seen, Answered):
+        if not isinstance(seen.request, Get):  # responses to HTTP clients carry no model objects
+            return found
+        live = seen.response.obj
         is_alive = live is not None and not is_deleting(live)
-        return (
-            read_uids.set(name, (*read_uids.get(name, ()), live.metadata.uid))
-            if is_alive
-            else read_uids
-        )
-    request = event.request
+        return found.set(name, (*found.get(name, ()), live.metadata.uid)) if is_alive else found
+    request = seen.request
     if not isinstance(request, Update) or not request.obj.metadata.owner_references:
-        return read_uids
+        return found
     owner = controller_of(request.obj)
     kind, key = request.obj.kind, f"{request.obj.metadata.namespace}/{request.obj.metadata.name}"
-    if owner is None or kind not in event.view.kinds or name == KUBECTL:  # users have no cache
-        return read_uids
+    if owner is None or kind not in seen.view.kinds or name == KUBECTL:  # users have no cache
+        return found
     if kind == "PersistentVolumeClaim":  # a retention policy sets its owner without a live read
-        return read_uids
-    cached = event.view.get(kind, key)
+        return found
+    cached = seen.view.get(kind, key)
     if (
         cached is not None
         and controller_of(cached) is None
-        and request.resource_version in (None, event.view.resource_version(cached))
-        and owner.uid not in read_uids.get(name, ())
+        and request.resource_version in (None, seen.view.resource_version(cached))
+        and owner.uid not in found.get(name, ())
     ):
         yield (
-            f"{event.sentence()} to adopt it, without a live read to confirm that {owner.kind} "
+            f"{seen.sentence()} to adopt it, without a live read to confirm that {owner.kind} "
             f"{owner.name} still exists"
         )
-    return read_uids
+    return found

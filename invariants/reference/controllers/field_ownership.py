@@ -120,10 +120,10 @@ def _changes_to_unowned_fields(
     by=tuple(OWNED_FIELDS),
     only=Only(requests=(Update, UpdateStatus)),
 )
-def controller_updates_only_its_own_fields(nothing: None, event: Asked) -> Iterator[str]:
+def controller_updates_only_its_own_fields(nothing: None, seen: Asked) -> Iterator[str]:
     """A controller's update keeps the fields, finalizers and conditions that are not its own."""
-    request, view = event.request, event.view
-    owned = OWNED_FIELDS.get(event.process.partition("#")[0])
+    request, view = seen.request, seen.view
+    owned = OWNED_FIELDS.get(seen.process.partition("#")[0])
     if not owned or not isinstance(request, Update | UpdateStatus):
         return
     new: Any = request.obj
@@ -131,11 +131,11 @@ def controller_updates_only_its_own_fields(nothing: None, event: Asked) -> Itera
     if old is None or request.resource_version != view.resource_version(old):
         return  # it is based on a response
     for path in _changes_to_unowned_fields(old, new, owned):
-        yield f"{event.sentence()}, and changes {path}, which is not the controller's"
+        yield f"{seen.sentence()}, and changes {path}, which is not the controller's"
     if (owned_types := OWNED_CONDITIONS.get(new.kind)) is not None:
         old_conditions, conditions = (
             get_api_field(each.status, "conditions") or () for each in (old, new)
         )
         for each in () if old_conditions is conditions else old_conditions:
             if each not in conditions and (name := get_api_field(each, "type")) not in owned_types:
-                yield f"{event.sentence()}, and overwrites another writer's condition {name}"
+                yield f"{seen.sentence()}, and overwrites another writer's condition {name}"

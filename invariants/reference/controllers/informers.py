@@ -219,9 +219,9 @@ def pod_name_was_reused(
     ghosts=(pod_name_was_reused,),
     when=read_no_state,
 )
-def informer_shows_old_pod_of_reused_name(plane: ControlPlane, was_reused: bool) -> bool:
+def informer_shows_old_pod_of_reused_name(plane: ControlPlane, taken_over: bool) -> bool:
     """A cache shows a deleted pod whose name a new pod now has."""
-    return was_reused
+    return taken_over
 
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=("Pod",))

@@ -172,25 +172,25 @@ def lease_changed_hands_during_work(
     needs=has_leader_election,
 )
 def deposed_leader_never_writes(
-    state: LeaseHolders, event: ApiEvent
+    deposed: LeaseHolders, seen: ApiEvent
 ) -> Generator[str, None, LeaseHolders]:
     """A process makes no write after another process has acquired its Lease."""
-    if event.kind == Lease.kind:
-        if not event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
-            return state
-        component = event.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
-        holder = event.obj.spec.holder_identity.rpartition("_")[0]
-        return LeaseHolders(state.holders.set(component, holder), state.writes)
-    holder = state.holders.get(component_name_of(ProcessName(event.by)), "")
-    if holder in ("", event.by):
-        return state
-    state = LeaseHolders(state.holders, state.writes + 1)
+    if seen.kind == Lease.kind:
+        if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
+            return deposed
+        component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
+        holder = seen.obj.spec.holder_identity.rpartition("_")[0]
+        return LeaseHolders(deposed.holders.set(component, holder), deposed.writes)
+    holder = deposed.holders.get(component_name_of(ProcessName(seen.by)), "")
+    if holder in ("", seen.by):
+        return deposed
+    deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
     yield with_subject(
-        component_name_of(ProcessName(event.by)),
-        f"{event.sentence()}, although {holder} now holds the leader Lease (writes by a former "
-        f"leader so far: {state.writes})",
+        component_name_of(ProcessName(seen.by)),
+        f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
+        f"leader so far: {deposed.writes})",
     )
-    return state
+    return deposed
 
 
 ELECTION_ROUNDS = 5

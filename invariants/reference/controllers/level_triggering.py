@@ -116,9 +116,9 @@ def idle_controller_writes_nothing_on_restart(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    missed: MissedKeys,
+    asleep: MissedKeys,
     unseen: frozenset[str] = frozenset(),
-    unhandled_keys: ExcusedKeys | None = None,
+    excuses: ExcusedKeys | None = None,
     deferred: MissedKeys = frozenset(),
     adopted: ExcusedSubjects = False,
 ) -> Iterator[str]:
@@ -139,12 +139,12 @@ def idle_controller_writes_nothing_on_restart(
             controller.name in LEVEL_TRIGGERED_CONTROLLERS
             and has_process(before, controller.name)
             and is_idle(before, controller)
-            and all(name != controller.name for name, _ in missed | deferred)
+            and all(name != controller.name for name, _ in asleep | deferred)
         ):
             changes = run_trial_restart(controller, before, turns=1).changes
             # Only the first write is judged, and none if any of them is of the unwatched kind.
             for change in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
-                unhandled = None if unhandled_keys is None else unhandled_keys.get(controller.name)
+                unhandled = None if excuses is None else excuses.get(controller.name)
                 if _is_missed_upstream(before, controller.name, change, unhandled):
                     continue
                 if controller.name == "job-controller" and may_overlook_finalizer(before, adopted):

@@ -380,8 +380,8 @@ def controller_enqueues_event_that_needs_reconcile(
     action: Action,
     after: ControlPlane,
     observed: tuple[Notified, ...],
-    excused_keys: ExcusedKeys,
-    missed: MissedKeys,
+    excuses: ExcusedKeys,
+    asleep: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
     """An event leaves a controller's work queue empty only if no reconcile would write.
@@ -390,7 +390,7 @@ def controller_enqueues_event_that_needs_reconcile(
     """
     event = observed[-1]
     name = event.process
-    if after.processes[name].queue not in IDLE_QUEUES or name not in excused_keys:
+    if after.processes[name].queue not in IDLE_QUEUES or name not in excuses:
         return
     if (
         _controller_name(name) != QUOTA_CONTROLLER
@@ -399,9 +399,7 @@ def controller_enqueues_event_that_needs_reconcile(
         return  # the usual reason why it is not checked
     if not _is_ready_for_check(after, name):
         return
-    for work in _find_unqueued_work(
-        after, name, excused_keys[name], missed | deferred, event.events
-    ):
+    for work in _find_unqueued_work(after, name, excuses[name], asleep | deferred, event.events):
         yield f"{event.sentence()}, but {work}"
 
 
@@ -416,8 +414,8 @@ def controller_requeues_time_based_work(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    excused_keys: ExcusedKeys,
-    missed: MissedKeys,
+    excuses: ExcusedKeys,
+    asleep: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
     """As time passes, every key whose reconcile would write is in the work queue.
@@ -426,7 +424,7 @@ def controller_requeues_time_based_work(
     """
     if before.clock // CHECK_INTERVAL == after.clock // CHECK_INTERVAL:
         return
-    for name, excused in excused_keys.items():
+    for name, excused in excuses.items():
         if _controller_name(name) != QUOTA_CONTROLLER and _is_ready_for_check(after, name):
-            for work in _find_unqueued_work(after, name, excused, missed | deferred):
+            for work in _find_unqueued_work(after, name, excused, asleep | deferred):
                 yield f"{name} has seen every change at t={after.clock} s, but {work}"

@@ -98,58 +98,54 @@ NO_ERRORS = SyncErrors()
     unless=taint_update_was_dropped,
 )
 def controller_requeues_on_error_not_on_success(
-    syncs: FrozenMap[ProcessName, SyncErrors], event: ReconcileBegan | Answered | ReconcileRan
+    syncs: FrozenMap[ProcessName, SyncErrors], seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, FrozenMap[ProcessName, SyncErrors]]:
     """A controller requeues a key after a server error, and does not retry a sync that
     succeeded.
     """
-    process = event.process
-    if isinstance(event, Answered):
-        sync, response = syncs.get(process, NO_ERRORS), event.response
-        if (
-            process.startswith("cronjob-")
-            and isinstance(event.request, Delete)
-            and event.request.uid
-        ):
+    process = seen.process
+    if isinstance(seen, Answered):
+        sync, response = syncs.get(process, NO_ERRORS), seen.response
+        if process.startswith("cronjob-") and isinstance(seen.request, Delete) and seen.request.uid:
             return syncs  # a failure to delete an old Job is left to the next sync
         if response.code >= MIN_SERVER_ERROR_CODE:
-            return syncs.set(process, SyncErrors(event.request, event.sentence(), refused=True))
-        if isinstance(event.request, Finalize) and isinstance(sync.failed_request, UpdateStatus):
+            return syncs.set(process, SyncErrors(seen.request, seen.sentence(), refused=True))
+        if isinstance(seen.request, Finalize) and isinstance(sync.failed_request, UpdateStatus):
             sync = SyncErrors(refused=True)  # the conditions of a finalized namespace do not matter
             syncs = syncs.set(process, sync)
         if (
             response.code == 404
             and process in CONTROLLERS_IGNORING_404
-            and isinstance(event.request, Delete)
+            and isinstance(seen.request, Delete)
         ):
             return syncs
         if not response.ok:
             return syncs.set(process, SyncErrors(sync.failed_request, sync.said, refused=True))
         return (
             syncs.set(process, SyncErrors(refused=True))
-            if sync.failed_request == event.request
+            if sync.failed_request == seen.request
             else syncs
         )
-    if isinstance(event, ReconcileRan):
+    if isinstance(seen, ReconcileRan):
         sync = syncs.get(process, NO_ERRORS)
-        if sync.failed_request is not None and event.requeue_after is None:
+        if sync.failed_request is not None and seen.requeue_after is None:
             yield (
-                f"{sync.said}; {event.sentence()}, but does not requeue the key after this server "
+                f"{sync.said}; {seen.sentence()}, but does not requeue the key after this server "
                 "error"
             )
         elif (
             sync.failed_request is not None
-            and (event.requeue_after or 0) > MAX_RETRY_DELAY
+            and (seen.requeue_after or 0) > MAX_RETRY_DELAY
             and process not in SLOW_RETRY_CONTROLLERS
         ):
             yield (
-                f"{sync.said}; {event.sentence()}, and retries only after {event.requeue_after} s; "
+                f"{sync.said}; {seen.sentence()}, and retries only after {seen.requeue_after} s; "
                 f"expected at most {MAX_RETRY_DELAY} s"
             )
-        is_behind = event.note.startswith("Conflict")  # a read showed that its cache is stale
-        if not sync.refused and not is_behind and event.requeue_after == 0:
+        is_behind = seen.note.startswith("Conflict")  # a read showed that its cache is stale
+        if not sync.refused and not is_behind and seen.requeue_after == 0:
             yield (
-                f"{event.sentence()}, and requeues the key immediately, although no request failed"
+                f"{seen.sentence()}, and requeues the key immediately, although no request failed"
             )
     return syncs.discard(process) if process in syncs else syncs
 
@@ -169,12 +165,12 @@ SYNC_PERIODS = {
     sees=(ReconcileRan,),
     by=tuple(SYNC_PERIODS),
 )
-def periodic_controller_keeps_sync_period(nothing: None, event: ReconcileRan) -> Iterator[str]:
+def periodic_controller_keeps_sync_period(nothing: None, seen: ReconcileRan) -> Iterator[str]:
     """A periodic controller syncs again after its period, or immediately after a failure."""
-    period = SYNC_PERIODS.get(event.process)
-    if period is not None and event.requeue_after not in (None, 0, period):
+    period = SYNC_PERIODS.get(seen.process)
+    if period is not None and seen.requeue_after not in (None, 0, period):
         yield (
-            f"{event.sentence()}, and requeues after {event.requeue_after} s; its sync period is "
+            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; its sync period is "
             f"{period} s"
         )
 
@@ -209,7 +205,7 @@ def pod_event_enqueues_matching_services_and_pdbs(
     action: Action,
     after: ControlPlane,
     observed: tuple[Notified, ...],
-    missed: MissedKeys = frozenset(),
+    asleep: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """A pod event enqueues the Services and PodDisruptionBudgets that select the pod, and no
     others.
@@ -225,7 +221,7 @@ def pod_event_enqueues_matching_services_and_pdbs(
         # Anomaly J23: an unready pod that terminates stays in its Service's EndpointSlices. Anomaly
         # F21: of several budgets that select a pod, only one is updated.
         ignored = keys_stalled_by(
-            "J23" if POD_SELECTING_KINDS[name] == "Service" else "F21", missed
+            "J23" if POD_SELECTING_KINDS[name] == "Service" else "F21", asleep
         )
         for key, cached in after.informers[POD_SELECTING_KINDS[name]][name].objects.items():
             selects_now = any(_selects_pod(cached.obj, event.obj) for event in notification.events)

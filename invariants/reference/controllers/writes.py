@@ -47,7 +47,7 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=CHECKED_CONTROLLERS,
 )
-def controller_sends_no_noop_update(nothing: None, event: Asked) -> Iterator[str]:
+def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]:
     """A controller sends no update that changes nothing, and timestamps each condition transition.
 
     Nor does it send a status update that changes only the transition times of conditions.
@@ -55,7 +55,7 @@ def controller_sends_no_noop_update(nothing: None, event: Asked) -> Iterator[str
     There are two exceptions. A PodDisruptionBudget that cannot be computed reports that in every
     sync, and one empty EndpointSlice may overwrite another.
     """
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if not isinstance(request, Update | UpdateStatus) or request.obj.kind not in view.kinds:
         return
     obj: Any = request.obj
@@ -67,12 +67,12 @@ def controller_sends_no_noop_update(nothing: None, event: Asked) -> Iterator[str
         and obj.kind != PodDisruptionBudget.kind
         and not _replaces_empty_slice(view, obj)
     ):
-        yield f"{event.sentence()}, but the update changes nothing"
+        yield f"{seen.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
         if obj.status != cached.status and _without_transition_times(
             obj.status
         ) == _without_transition_times(cached.status):
-            yield f"{event.sentence()}, but the update changes only a lastTransitionTime"
+            yield f"{seen.sentence()}, but the update changes only a lastTransitionTime"
         old_conditions = {each.type: each for each in getattr(cached.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
             if (obj.kind, each.type) == ("Deployment", "ReplicaFailure"):
@@ -80,7 +80,7 @@ def controller_sends_no_noop_update(nothing: None, event: Asked) -> Iterator[str
             old, changed_at = old_conditions.get(each.type), each.last_transition_time
             if (old is None or old.status != each.status) and changed_at != view.now:
                 yield (
-                    f"{event.sentence()}: condition {each.type} changes at t={view.now} s, but its "
+                    f"{seen.sentence()}: condition {each.type} changes at t={view.now} s, but its "
                     f"lastTransitionTime is {changed_at}"
                 )
 
@@ -112,31 +112,31 @@ UpdateBaseObjects = FrozenMap[str, Any]
     only=Only(requests=(Update,)),
 )
 def no_lost_update(
-    bases: UpdateBaseObjects, event: Asked | ApiEvent
+    based: UpdateBaseObjects, seen: Asked | ApiEvent
 ) -> Generator[str, None, UpdateBaseObjects]:
     """An update without a resourceVersion does not revert spec changes that its writer has not
     seen.
 
     The API server never rejects such an update, so the writer must ensure this.
     """
-    request = event.request
+    request = seen.request
     if type(request) is not Update or request.resource_version is not None:
-        return bases
-    if isinstance(event, Asked):
+        return based
+    if isinstance(seen, Asked):
         kind, key = request.obj.kind, key_of(request.obj)
-        base = event.view.get(kind, key) if kind in event.view.kinds else None
-        return bases if base is None else bases.set(f"{event.process} {kind} {key}", base)
-    writer = f"{event.by} {event.kind} {event.key}"
-    base = bases.get(writer)
-    if base is None or not hasattr(event.before, "spec") or event.verb == "deleted":
-        return bases
-    for name, old, concurrent in _changed_fields(base.spec, event.before.spec):
-        if (name, concurrent, old) in _changed_fields(event.before.spec, event.obj.spec):
+        base = seen.view.get(kind, key) if kind in seen.view.kinds else None
+        return based if base is None else based.set(f"{seen.process} {kind} {key}", base)
+    writer = f"{seen.by} {seen.kind} {seen.key}"
+    base = based.get(writer)
+    if base is None or not hasattr(seen.before, "spec") or seen.verb == "deleted":
+        return based
+    for name, old, concurrent in _changed_fields(base.spec, seen.before.spec):
+        if (name, concurrent, old) in _changed_fields(seen.before.spec, seen.obj.spec):
             yield (
-                f"{event.sentence()}: this update has no resourceVersion and reverts a concurrent "
+                f"{seen.sentence()}: this update has no resourceVersion and reverts a concurrent "
                 f"change of spec.{json_field_name(name)} from {concurrent} back to {old}"
             )
-    return bases.discard(writer)
+    return based.discard(writer)
 
 
 def _changed_fields(before: Any, after: Any) -> Iterator[tuple[str, Any, Any]]:
@@ -159,11 +159,11 @@ def _spec_fields(spec: Any) -> dict[str, Any]:
     sees=(Asked,),
     by=(KUBELET_PREFIX, TTL_CONTROLLER),
 )
-def kubelet_and_ttl_deletes_use_uid_precondition(nothing: None, event: Asked) -> Iterator[str]:
+def kubelet_and_ttl_deletes_use_uid_precondition(nothing: None, seen: Asked) -> Iterator[str]:
     """The kubelet and the TTL-after-finished controller always delete with a UID precondition."""
-    if isinstance(event.request, Delete) and not event.request.uid:
+    if isinstance(seen.request, Delete) and not seen.request.uid:
         yield (
-            f"{event.sentence()} without a UID precondition, so it may delete a recreated object "
+            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
             "of the same name"
         )
 

@@ -17,10 +17,10 @@ from wavetank.model.interface import Action
 @always(
     "lease", source="etcd Lease API; etcd issue 9888", reads=etcd_config_of, ghosts=(lease_times,)
 )
-def etcd_lease_expires_on_time(config: EtcdConfig, lease_history: LeaseHistory) -> Iterator[str]:
+def etcd_lease_expires_on_time(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """A lease expires on time, and a new leader extends it by at most its last checkpointed TTL."""
-    for lease in lease_history.times.spans:
-        yield from lease_history.times.late(lease)
+    for lease in timed.times.spans:
+        yield from timed.times.late(lease)
 
 
 @transition("etcd", source="etcd server/lease: Checkpoint", sees=(Executed,))

@@ -241,7 +241,7 @@ def kubelet_rejects_only_pods_that_do_not_fit(
     action: Action,
     after: ControlPlane,
     observed: tuple[PodRejected | Answered, ...],
-    unfit_uids: frozenset[str],
+    without_room: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet rejects a pod for node affinity or insufficient resources only if that is true.
 
@@ -263,7 +263,7 @@ def kubelet_rejects_only_pods_that_do_not_fit(
                 )
         elif (
             event.reason != "Evicted"
-            and event.uid not in unfit_uids
+            and event.uid not in without_room
             and _fits_on_machine(
                 after.machines[event.node],
                 _with_allocated_resources(pod, before.machines[event.node]),

@@ -86,7 +86,7 @@ def back_offs(
     ghosts=(back_offs,),
 )
 def kubelet_follows_init_order_and_restart_policy(
-    before: ControlPlane, action: Action, after: ControlPlane, records: BackOffs
+    before: ControlPlane, action: Action, after: ControlPlane, known: BackOffs
 ) -> Iterator[str]:
     """Init containers start in order before app containers, and restarts follow the restart policy.
 
@@ -111,7 +111,7 @@ def kubelet_follows_init_order_and_restart_policy(
         if previous is None:
             on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
             yield from _check_lost_container(pod, run, name, on_disk.get(run.name, 0))
-        early_by = records.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
+        early_by = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
         if early_by and previous is not None and previous.finished_at is not None:
             yield f"{name} was restarted {early_by} s before its CrashLoopBackOff delay ended"
         # The count rises by one exactly if the container has run before.
@@ -183,11 +183,11 @@ def kubelet_starts_all_due_containers(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
-    records: BackOffs,
+    look: SyncStart,
+    known: BackOffs,
 ) -> Iterator[str]:
     """A pod sync starts every container that is due, and schedules a sync for the next one."""
-    for sync in completed_pod_syncs(after, observed, sync_start):
+    for sync in completed_pod_syncs(after, observed, look):
         if sync.sandbox is None:
             key = key_of(sync.pod)
             if is_static_pod(sync.machine, key) and key in sync.process.memory.untold:
@@ -210,7 +210,7 @@ def kubelet_starts_all_due_containers(
         for run in sync.runs:
             name = f"container {run.name} of pod {sync.sandbox.key}"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
-                due = earliest_restart_time(records, f"{sync.sandbox.uid}/{run.name}", run)
+                due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if due <= sync.now:
                     yield f"{name} is due to start, but the pod sync did not start it"
                 elif run.state != "waiting":
@@ -223,7 +223,7 @@ def kubelet_starts_all_due_containers(
             # A container that is blocked from starting is retried within 10 s, or after its
             # backoff.
             retry = max(
-                sync.now + 10, earliest_restart_time(records, f"{sync.sandbox.uid}/{run.name}", run)
+                sync.now + 10, earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
             )
             if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (

@@ -148,7 +148,7 @@ def node_pressure_condition_matches_pressure(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered | Asked | ReconcileRan, ...],
-    log: PressureLog,
+    known: PressureLog,
 ) -> Iterator[str]:
     """A pressure condition is True while the node is under that pressure and for five minutes
     after.
@@ -164,15 +164,15 @@ def node_pressure_condition_matches_pressure(
             node = event.request.obj if isinstance(event.request, UpdateStatus) else None
         else:
             stored = after.store.keys.get(store_key(Node.kind, name))
-            if has_failed or not stored or stored.mod_revision != log.get(f"{name} version"):
+            if has_failed or not stored or stored.mod_revision != known.get(f"{name} version"):
                 continue  # the write failed, or the kubelet's cached Node was stale
             node = stored.value if event.key == HEARTBEAT_KEY else None
         if not isinstance(node, Node):
             continue
         conditions = {each.type for each in node.status.conditions if each.status == "True"}
         for each in PRESSURE_CONDITIONS:
-            last = log.get(f"{name} {each}")
-            expected = last is not None and log[name] < last + PRESSURE_TRANSITION_PERIOD
+            last = known.get(f"{name} {each}")
+            expected = last is not None and known[name] < last + PRESSURE_TRANSITION_PERIOD
             if (each in conditions) != expected:
                 yield (
                     f"{event.sentence()}: condition {each} is {each in conditions}; expected "
@@ -187,7 +187,7 @@ def node_pressure_condition_matches_pressure(
     ghosts=(last_kubelet_sync,),
 )
 def kubelet_evicts_by_pressure_ranking(
-    before: ControlPlane, action: Action, after: ControlPlane, sync_start: SyncStart
+    before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart
 ) -> Iterator[str]:
     """A kubelet evicts only under pressure, and picks the pod that ranks first for eviction.
 
@@ -199,7 +199,7 @@ def kubelet_evicts_by_pressure_ranking(
         old_machine = before.machines.get(node)
         if old_machine is None or machine.pods is old_machine.pods:
             continue
-        if not is_current_sync(sync_start, after, KUBELET_PREFIX + node, HEARTBEAT_KEY):
+        if not is_current_sync(look, after, KUBELET_PREFIX + node, HEARTBEAT_KEY):
             continue
         now = process_clock(after, KUBELET_PREFIX + node)
         for uid, sandbox in machine.pods.items():
@@ -253,7 +253,7 @@ def kubelet_evicts_under_node_pressure(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """At each heartbeat, a node under pressure is evicting a pod, if any pod can be evicted.
 
@@ -265,7 +265,7 @@ def kubelet_evicts_under_node_pressure(
     for event in observed:
         if not isinstance(getattr(event.request, "obj", None), Lease) or event.response.code == 404:
             continue
-        if not is_current_sync(sync_start, after, event.process, HEARTBEAT_KEY):
+        if not is_current_sync(look, after, event.process, HEARTBEAT_KEY):
             continue
         node = NodeName(event.process[8:])
         machine, now = after.machines[node], process_clock(after, event.process)

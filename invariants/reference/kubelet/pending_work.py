@@ -60,7 +60,7 @@ def _next_sync_time(process: Process, key: str) -> int | None:
     ghosts=(failed_status_updates,),
 )
 def kubelet_synced_pod_matches_stored_pod(
-    before: ControlPlane, action: Action, after: ControlPlane, failed_updates: frozenset[str]
+    before: ControlPlane, action: Action, after: ControlPlane, in_doubt: frozenset[str]
 ) -> Iterator[str]:
     """Once a kubelet has synced a pod's latest version, the node and the stored pod agree.
 
@@ -83,7 +83,7 @@ def kubelet_synced_pod_matches_stored_pod(
                 continue
             uid = "" if is_static_pod(machine, key) else pod.metadata.uid
             if _is_queued_or_syncing(process, key) or (
-                uid in failed_updates and _next_sync_time(process, key)
+                uid in in_doubt and _next_sync_time(process, key)
             ):
                 continue
             for error in _find_pod_errors(before, machine, pod, _next_sync_time(process, key)):

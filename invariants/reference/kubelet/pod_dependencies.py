@@ -130,11 +130,11 @@ def kubelet_sync_starts_container_with_dependencies(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
     outdated: bool,
 ) -> Iterator[str]:
     """A pod sync does not leave the next container waiting if everything that it needs exists."""
-    for sync in () if outdated else completed_pod_syncs(after, observed, sync_start):
+    for sync in () if outdated else completed_pod_syncs(after, observed, look):
         unfinished = (
             run
             for run in sync.runs
@@ -162,16 +162,14 @@ def kubelet_sync_starts_container_with_dependencies(
     ghosts=(last_kubelet_sync, reads_may_be_outdated),
 )
 def container_start_rereads_env_config(
-    before: ControlPlane, action: Action, after: ControlPlane, sync_start: SyncStart, outdated: bool
+    before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart, outdated: bool
 ) -> Iterator[str]:
     """Each start of a container reads the ConfigMaps and Secrets of its environment again."""
     for node, sandbox, run, _ in () if outdated else started_containers(before, after):
         pod = cached_pod_of(after, node, sandbox)
         container = None if pod is None else container_of(pod, run.name)
         if not (
-            pod
-            and container
-            and is_current_sync(sync_start, after, KUBELET_PREFIX + node, sandbox.key)
+            pod and container and is_current_sync(look, after, KUBELET_PREFIX + node, sandbox.key)
         ):
             continue
         for kind, source, _ in env_references(container, optional=True):
@@ -284,10 +282,10 @@ def mounted_config_resyncs_every_minute(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """A running pod that mounts a ConfigMap or Secret is synced at least once a minute."""
-    for sync in completed_pod_syncs(after, observed, sync_start):
+    for sync in completed_pod_syncs(after, observed, look):
         if (
             any(volume_references(sync.pod.spec, refreshed=True))
             and sync.sandbox is not None
@@ -313,10 +311,10 @@ def kubelet_sync_refreshes_mounted_config(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
     outdated: bool,
 ) -> Iterator[str]:
     """Each sync of a running pod brings its ConfigMap and Secret volumes up to date."""
-    for sync in () if outdated else completed_pod_syncs(after, observed, sync_start):
+    for sync in () if outdated else completed_pod_syncs(after, observed, look):
         if sync.sandbox is not None:
             yield from find_stale_mounts(after, sync.machine.name, sync.pod, sync.sandbox)

@@ -199,7 +199,7 @@ def kubelet_skips_unchanged_status_write(
     action: Action,
     after: ControlPlane,
     observed: tuple[Asked, ...],
-    failed_updates: frozenset[str],
+    in_doubt: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet does not write a status that both its cache and the API server already have.
 
@@ -208,7 +208,7 @@ def kubelet_skips_unchanged_status_write(
     for event in observed:
         if event.process[:8] != KUBELET_PREFIX or not isinstance(event.request, UpdateStatus):
             continue
-        if not event.first and event.request.obj.metadata.uid in failed_updates:
+        if not event.first and event.request.obj.metadata.uid in in_doubt:
             continue
         obj = event.request.obj
         cached, current = (

@@ -47,12 +47,12 @@ def container_state_follows_probe_thresholds(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """A container is started, ready or killed exactly when its probes reach their thresholds."""
     if not after.config.behaviours:
         return
-    for sync in completed_pod_syncs(after, observed, sync_start):
+    for sync in completed_pod_syncs(after, observed, look):
         # Each probed container comes with its expected probe results. ``up`` is when it counts as
         # started, and ``killed`` is the (time, probe name) of the failure that restarts it.
         for run, timeline in sync.lives:
@@ -95,12 +95,12 @@ def kubelet_syncs_by_next_probe_result(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """A kubelet syncs a pod again no later than the next change of a probe result."""
     if not after.config.behaviours:
         return
-    for sync in completed_pod_syncs(after, observed, sync_start):
+    for sync in completed_pod_syncs(after, observed, look):
         for run, timeline in sync.lives:
             next_change = timeline.next_turn(sync.now)
             if (
@@ -126,10 +126,10 @@ def readiness_probes_continue_during_termination(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """The containers of a deleted pod follow their readiness probes until they exit."""
-    for sync in completed_pod_syncs(after, observed, sync_start, deleted=True):
+    for sync in completed_pod_syncs(after, observed, look, deleted=True):
         for run in sync.sandbox.containers if sync.sandbox else ():
             container = container_of(sync.pod, run.name)
             if not (container and container.readiness_probe and run.behaviour):

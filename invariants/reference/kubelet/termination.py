@@ -93,14 +93,14 @@ def kubelet_stops_containers_by_grace_period_end(
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    sync_start: SyncStart,
+    look: SyncStart,
 ) -> Iterator[str]:
     """No container runs after the pod's grace period, and the kubelet syncs the pod at that
     deadline.
     """
     for sync in (
-        *completed_pod_syncs(after, observed, sync_start, deleted=True),
-        *completed_pod_syncs(after, observed, sync_start),
+        *completed_pod_syncs(after, observed, look, deleted=True),
+        *completed_pod_syncs(after, observed, look),
     ):
         if sync.sandbox is None or sync.sandbox.state == "stopped" or sync.sandbox.evicted:
             continue

@@ -61,7 +61,7 @@ def _has_waiting_owner(
     by=GARBAGE_COLLECTORS,
 )
 def gc_propagates_foreground_deletion(
-    waiting: frozenset[tuple[str, str]], event: ReconcileBegan | Asked | Answered
+    waiting: frozenset[tuple[str, str]], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, frozenset[tuple[str, str]]]:
     """A foreground deletion continues in the foreground through dependents that have their own.
 
@@ -69,21 +69,21 @@ def gc_propagates_foreground_deletion(
     ``blockOwnerDeletion`` exactly if there may be a cycle: a dependent is waiting too.
     """
     # The monitor's state is the (collector, UID) of each waiting owner that this sync read live.
-    collector = event.process
-    if isinstance(event, ReconcileBegan):
+    collector = seen.process
+    if isinstance(seen, ReconcileBegan):
         return frozenset(each for each in waiting if each[0] != collector) if waiting else waiting
-    request = event.request
-    if isinstance(event, Answered):
-        if isinstance(request, Get) and event.response.ok:
-            found = event.response.obj
+    request = seen.request
+    if isinstance(seen, Answered):
+        if isinstance(request, Get) and seen.response.ok:
+            found = seen.response.obj
             return (
                 waiting | {(collector, found.metadata.uid)}
                 if waits_for_dependents(found)
                 else waiting
             )
         return waiting
-    item: Any = event.key
-    view = event.view
+    item: Any = seen.key
+    view = seen.view
     obj = view.get(item.kind, item.key) if item.kind in view.kinds else None
     if obj is None:
         return waiting
@@ -96,10 +96,10 @@ def gc_propagates_foreground_deletion(
             expected = "Foreground"
         is_blocking = any(each.block_owner_deletion for each in obj.metadata.owner_references)
         if is_blocking and any(map(waits_for_dependents, dependents)):
-            yield f"{event.sentence()} without clearing blockOwnerDeletion, which risks a deadlock"
+            yield f"{seen.sentence()} without clearing blockOwnerDeletion, which risks a deadlock"
         if request.propagation != expected:
             yield (
-                f"{event.sentence()} with propagationPolicy={request.propagation}; expected "
+                f"{seen.sentence()} with propagationPolicy={request.propagation}; expected "
                 f"{expected}"
             )
     elif isinstance(request, Update) and request.obj.metadata.uid == obj.metadata.uid:
@@ -111,7 +111,7 @@ def gc_propagates_foreground_deletion(
             each.uid in blocked_uids and not each.block_owner_deletion for each in owners
         )
         if is_unblocked and not any(map(waits_for_dependents, _cached_dependents(view, obj))):
-            yield f"{event.sentence()} to clear blockOwnerDeletion, although there is no cycle"
+            yield f"{seen.sentence()} to clear blockOwnerDeletion, although there is no cycle"
     return waiting
 
 
@@ -121,17 +121,17 @@ def gc_propagates_foreground_deletion(
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_keeps_object_with_unresolvable_owner(nothing: None, event: Asked) -> Iterator[str]:
+def gc_keeps_object_with_unresolvable_owner(nothing: None, seen: Asked) -> Iterator[str]:
     """The collector does not delete an object that has an owner which it cannot look up.
 
     That is an owner of an unknown kind, or a namespaced owner of a cluster-scoped object.
     """
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if isinstance(request, Delete) and request.kind in view.kinds:
         obj = view.get(request.kind, request.key)
         for each in () if obj is None else obj.metadata.owner_references:
             if is_out_of_scope(obj, each) or not is_owner_kind_watched(each, view.kinds):
                 yield (
-                    f"{event.sentence()}, although it cannot know whether the owner {each.kind} "
+                    f"{seen.sentence()}, although it cannot know whether the owner {each.kind} "
                     f"{each.name} ({each.api_version}) exists"
                 )

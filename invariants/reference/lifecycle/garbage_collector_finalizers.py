@@ -25,18 +25,18 @@ from wavetank.model.interface import Observation
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_foreground_waits_for_blocking_dependents(nothing: None, event: Observation) -> Iterator[str]:
+def gc_foreground_waits_for_blocking_dependents(nothing: None, seen: Observation) -> Iterator[str]:
     """Foreground deletion of an owner completes only after all blocking dependents are gone.
 
     Only dependents in the collector's cache count, because it may not have seen a new one.
     """
-    if not isinstance(event, Asked) or event.process not in GARBAGE_COLLECTORS:
+    if not isinstance(seen, Asked) or seen.process not in GARBAGE_COLLECTORS:
         return
-    request = event.request
+    request = seen.request
     if not isinstance(request, Update) or FOREGROUND_FINALIZER in request.obj.metadata.finalizers:
         return
     uid = request.obj.metadata.uid
-    all_cached = [each.obj for cache in event.view.caches for each in cache.objects.values()]
+    all_cached = [each.obj for cache in seen.view.caches for each in cache.objects.values()]
     cached = next((each for each in all_cached if each.metadata.uid == uid), None)
     if cached is None or FOREGROUND_FINALIZER not in cached.metadata.finalizers:
         return
@@ -48,7 +48,7 @@ def gc_foreground_waits_for_blocking_dependents(nothing: None, event: Observatio
     ]
     if blocking:
         yield (
-            f"{event.sentence()} to remove the foregroundDeletion finalizer, although blocking "
+            f"{seen.sentence()} to remove the foregroundDeletion finalizer, although blocking "
             f"dependents still exist: {', '.join(blocking)}"
         )
 
@@ -61,27 +61,27 @@ def gc_foreground_waits_for_blocking_dependents(nothing: None, event: Observatio
     by=GARBAGE_COLLECTORS,
 )
 def gc_keeps_orphan_finalizer_until_dependents_updated(
-    failed: frozenset[str], event: ReconcileBegan | Asked | Answered
+    refused: frozenset[str], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, frozenset[str]]:
     """If the collector fails to update a dependent, it does not remove the owner's finalizer."""
     # The monitor's state is the collectors whose current sync has had an update fail.
-    if isinstance(event, ReconcileBegan):
-        return failed - {event.process} if failed else failed
-    if not isinstance(event.request, Update):
-        return failed
-    if isinstance(event, Answered):
-        is_done = event.response.ok or event.response.code == 404
-        return failed if is_done else failed | {event.process}
-    item: Any = event.key
-    obj = event.request.obj
+    if isinstance(seen, ReconcileBegan):
+        return refused - {seen.process} if refused else refused
+    if not isinstance(seen.request, Update):
+        return refused
+    if isinstance(seen, Answered):
+        is_done = seen.response.ok or seen.response.code == 404
+        return refused if is_done else refused | {seen.process}
+    item: Any = seen.key
+    obj = seen.request.obj
     is_synced_object = (obj.kind, key_of(obj)) == (item.kind, item.key)
     if (
-        event.process in failed
+        seen.process in refused
         and is_synced_object
         and "foregroundDeletion" not in obj.metadata.finalizers
     ):
         yield (
-            f"{event.sentence()} to remove the orphan finalizer, although it failed to remove a "
+            f"{seen.sentence()} to remove the orphan finalizer, although it failed to remove a "
             "dependent's ownerReference"
         )
-    return failed
+    return refused

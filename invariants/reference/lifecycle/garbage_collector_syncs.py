@@ -31,12 +31,12 @@ from wavetank.model.stored_names import stored_name
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_deletes_with_uid_precondition(nothing: None, event: Asked) -> Generator[str, None, None]:
+def gc_deletes_with_uid_precondition(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """The garbage collector always deletes with a UID precondition."""
-    request = event.request
-    if isinstance(request, Delete) and event.process in GARBAGE_COLLECTORS and request.uid is None:
+    request = seen.request
+    if isinstance(request, Delete) and seen.process in GARBAGE_COLLECTORS and request.uid is None:
         yield (
-            f"{event.sentence()} without a UID precondition, so it may delete a recreated object "
+            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
             "of the same name"
         )
 
@@ -53,35 +53,35 @@ DeletionAttempts = FrozenMap[str, tuple[str, ObjectMeta]]
     by=GARBAGE_COLLECTORS,
 )
 def gc_rereads_object_after_delete_conflict(
-    attempts: DeletionAttempts, event: ReconcileBegan | Answered | ReconcileRan
+    attempts: DeletionAttempts, seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, DeletionAttempts]:
     """After a deletion conflict, the collector reads the object again.
 
     It retries the deletion exactly if the UID and the owner references are unchanged.
     """
-    name = event.process
-    if isinstance(event, ReconcileBegan):
-        item: Any = event.key
-        obj = event.view.get(item.kind, item.key) if item.kind in event.view.kinds else None
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        item: Any = seen.key
+        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
         return attempts.discard(name) if obj is None else attempts.set(name, ("", obj.metadata))
     if name not in attempts:
         return attempts
     # The required request is "Get", "Delete" or "nothing". An empty string allows any.
     expected, cached = attempts[name]
-    sent = stored_name(type(event.request)) if isinstance(event, Answered) else "nothing"
+    sent = stored_name(type(seen.request)) if isinstance(seen, Answered) else "nothing"
     if expected and sent != expected:
         yield (
-            f"{event.sentence()}; expected the garbage collector's next request for this object to "
+            f"{seen.sentence()}; expected the garbage collector's next request for this object to "
             f"be: {expected}"
         )
-    if isinstance(event, ReconcileRan):
+    if isinstance(seen, ReconcileRan):
         return attempts.discard(name)
     if expected == "Get":
-        live = event.response.obj.metadata if event.response.ok else ObjectMeta()
+        live = seen.response.obj.metadata if seen.response.ok else ObjectMeta()
         is_same = (live.uid, live.owner_references) == (cached.uid, cached.owner_references)
         expected = "Delete" if is_same else "nothing"
     elif sent == "Delete":
-        expected = "Get" if event.response.code == 409 and not expected else "nothing"
+        expected = "Get" if seen.response.code == 409 and not expected else "nothing"
     return attempts.set(name, (expected, cached))
 
 
@@ -97,31 +97,31 @@ OwnerLookups = FrozenMap[str, tuple[frozenset[str], bool]]
     by=GARBAGE_COLLECTORS,
 )
 def gc_requeues_dependent_of_uncached_owner(
-    lookups: OwnerLookups, event: ReconcileBegan | Answered | ReconcileRan
+    looks: OwnerLookups, seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, OwnerLookups]:
     """The collector requeues a dependent whose owner it found only by a live read.
 
     No event may ever report the deletion of an owner that is not in its cache.
     """
-    name = event.process
-    if isinstance(event, ReconcileBegan):
-        item: Any = event.key
-        obj = event.view.get(item.kind, item.key) if item.kind in event.view.kinds else None
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        item: Any = seen.key
+        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
         owners = () if obj is None else obj.metadata.owner_references
-        return lookups.set(name, (frozenset(each.uid for each in owners), False))
-    if name not in lookups:
-        return lookups
-    uids, was_found = lookups[name]
-    if isinstance(event, Answered) and isinstance(event.request, Get):
-        found = event.response.obj
-        is_live_owner = event.response.ok and found.metadata.uid in uids and not is_deleting(found)
-        return lookups.set(name, (uids, was_found or is_live_owner))
-    if isinstance(event, ReconcileRan) and was_found and event.requeue_after is None:
+        return looks.set(name, (frozenset(each.uid for each in owners), False))
+    if name not in looks:
+        return looks
+    uids, was_found = looks[name]
+    if isinstance(seen, Answered) and isinstance(seen.request, Get):
+        found = seen.response.obj
+        is_live_owner = seen.response.ok and found.metadata.uid in uids and not is_deleting(found)
+        return looks.set(name, (uids, was_found or is_live_owner))
+    if isinstance(seen, ReconcileRan) and was_found and seen.requeue_after is None:
         yield (
-            f"{event.sentence()}, but does not requeue the object, although only a live read, and "
+            f"{seen.sentence()}, but does not requeue the object, although only a live read, and "
             "not its cache, shows the owner"
         )
-    return lookups.discard(name)
+    return looks.discard(name)
 
 
 def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, owner: Any) -> bool:

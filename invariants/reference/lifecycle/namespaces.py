@@ -78,7 +78,7 @@ FINALIZER_ESTIMATE_SECONDS = 15
     by=(NAMESPACE_CONTROLLER,),
 )
 def namespace_requeued_after_half_grace_period(
-    grace_by_kind: FrozenMap[str, int], event: ReconcileBegan | Answered | ReconcileRan
+    left: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """The namespace controller requeues a namespace after half the longest remaining grace period.
 
@@ -87,29 +87,29 @@ def namespace_requeued_after_half_grace_period(
     """
     # The monitor's state is the longest grace period of each kind that this sync has listed. It is
     # 0 for a kind without objects.
-    if event.process != NAMESPACE_CONTROLLER:
-        return grace_by_kind
-    if isinstance(event, Answered):
-        if not isinstance(event.request, List) or not event.response.ok:
-            return grace_by_kind
-        kind = event.request.kind
-        if grace_by_kind.get(kind) == 0 or not kind_by_name(kind).namespaced:
+    if seen.process != NAMESPACE_CONTROLLER:
+        return left
+    if isinstance(seen, Answered):
+        if not isinstance(seen.request, List) or not seen.response.ok:
+            return left
+        kind = seen.request.kind
+        if left.get(kind) == 0 or not kind_by_name(kind).namespaced:
             yield (
-                f"{event.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
+                f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
                 "was already found empty"
             )
-        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in event.response.obj)
-        return grace_by_kind.set(
+        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
+        return left.set(
             kind, max((each or FINALIZER_ESTIMATE_SECONDS for each in graces), default=0)
         )
-    longest = max(grace_by_kind.values(), default=0)
+    longest = max(left.values(), default=0)
     if (
-        isinstance(event, ReconcileRan)
+        isinstance(seen, ReconcileRan)
         and longest
-        and event.requeue_after not in (0, longest // 2 + 1)
+        and seen.requeue_after not in (0, longest // 2 + 1)
     ):
         yield (
-            f"{event.sentence()}, and requeues after {event.requeue_after} s; expected "
+            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; expected "
             f"{longest // 2 + 1} s for a remaining grace period of {longest} s"
         )
     return FrozenMap()

@@ -350,7 +350,7 @@ def _mark_write_done(health: NodeHealth, write: str) -> NodeHealth:
     by=(NODE_LIFECYCLE_CONTROLLER,),
 )
 def unreachable_node_is_tainted_and_evicted_on_time(
-    by_process: HealthByProcess, event: ReconcileBegan | Asked | ReconcileRan
+    books: HealthByProcess, seen: ReconcileBegan | Asked | ReconcileRan
 ) -> Generator[str, None, HealthByProcess]:
     """A silent node is tainted after its grace period, and its pods are evicted after their
     toleration.
@@ -358,25 +358,23 @@ def unreachable_node_is_tainted_and_evicted_on_time(
     Neither happens earlier. Evictions are rate-limited per zone, and stop while every node is
     unhealthy. A node that reports Ready again loses its taints.
     """
-    name = event.process
+    name = seen.process
     if not name.startswith(NODE_LIFECYCLE_CONTROLLER):
-        return by_process
-    if isinstance(event, ReconcileBegan):
+        return books
+    if isinstance(seen, ReconcileBegan):
         # a controller that knows no node has restarted, or all nodes were deleted
-        previous = (event.memory.heard and by_process.get(name)) or _health_from_memory(
-            event.memory
-        )
-        return by_process.set(name, _start_sync(previous, event.view))
-    health = by_process.get(name)
+        previous = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
+        return books.set(name, _start_sync(previous, seen.view))
+    health = books.get(name)
     if health is None:
-        return by_process
-    if isinstance(event, Asked):
-        return by_process.set(name, (yield from _check_request(health, event)))
-    if event.requeue_after is None:
-        yield f"{event.sentence()}, but does not schedule the next check of the nodes' heartbeats"
+        return books
+    if isinstance(seen, Asked):
+        return books.set(name, (yield from _check_request(health, seen)))
+    if seen.requeue_after is None:
+        yield f"{seen.sentence()}, but does not schedule the next check of the nodes' heartbeats"
     for write, why in health.due.items():
         yield f"{name} finished its sync without the required {write}: {why}"
-    return by_process.set(name, evolve(health, due=FrozenMap())) if health.due else by_process
+    return books.set(name, evolve(health, due=FrozenMap())) if health.due else books
 
 
 NODE_WRITES = Only(verbs=("updated",), writers=(NODE_LIFECYCLE_CONTROLLER,))

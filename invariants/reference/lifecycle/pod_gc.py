@@ -49,27 +49,27 @@ def _is_stuck_terminating(pod: Pod, node: Node | None) -> bool:
     by=(POD_GC,),
 )
 def podgc_deletes_only_collectable_pods(
-    gone: tuple[str, ...], event: ReconcileBegan | Asked | Answered
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, tuple[str, ...]]:
     """PodGC deletes only surplus terminated pods, pods on deleted nodes and stuck terminating pods.
 
     A node counts as deleted only after a live read, not because the cache lacks it.
     """
-    if isinstance(event, ReconcileBegan):
+    if isinstance(seen, ReconcileBegan):
         return ()
-    request = event.request
-    if isinstance(event, Answered):
-        is_gone = event.response.code == 404
+    request = seen.request
+    if isinstance(seen, Answered):
+        is_gone = seen.response.code == 404
         return (*gone, request.key) if isinstance(request, Get) and is_gone else gone
-    pod = event.view.get(Pod, request.key) if isinstance(request, Delete) else None
+    pod = seen.view.get(Pod, request.key) if isinstance(request, Delete) else None
     if pod is None or pod.spec.node_name in gone:
         return gone
-    too_many = sum(map(is_terminal, event.view.list(Pod))) > event.view.flag(GC_THRESHOLD_FLAG)
+    too_many = sum(map(is_terminal, seen.view.list(Pod))) > seen.view.flag(GC_THRESHOLD_FLAG)
     if not (too_many and is_terminal(pod)) and not _is_stuck_terminating(
-        pod, event.view.get(Node, pod.spec.node_name)
+        pod, seen.view.get(Node, pod.spec.node_name)
     ):
         yield (
-            f"{event.sentence()}, but the pod is not a surplus terminated pod, on a deleted node, "
+            f"{seen.sentence()}, but the pod is not a surplus terminated pod, on a deleted node, "
             "or stuck terminating"
         )
     return gone
@@ -103,52 +103,52 @@ class PodGcPass:
     by=(POD_GC,),
 )
 def podgc_quarantines_missing_node_before_lookup(
-    state: PodGcPass, event: ReconcileBegan | Answered | ReconcileRan
+    sweep: PodGcPass, seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, PodGcPass]:
     """PodGC reads a node after it has been missing for 40 seconds, and not earlier.
 
     It does not delete a pod that it failed to mark as Failed.
     """
-    if event.process != POD_GC:
-        return state
-    if isinstance(event, ReconcileBegan):
-        view, missing = event.view, {}
+    if seen.process != POD_GC:
+        return sweep
+    if isinstance(seen, ReconcileBegan):
+        view, missing = seen.view, {}
         for name in sorted({pod.spec.node_name for pod in view.list(Pod)} - {""}):
             if view.get(Node, name) is None:
                 # The quarantine starts now if the controller does not remember the node. The
                 # controller's own time counts only in the first observed pass.
-                remembered = event.memory.get(name)
-                first = view.now if remembered is None or state.has_begun else remembered.at
+                remembered = seen.memory.get(name)
+                first = view.now if remembered is None or sweep.has_begun else remembered.at
                 missing[name] = (
-                    view.now if remembered is None else state.missing_since.get(name, first)
+                    view.now if remembered is None else sweep.missing_since.get(name, first)
                 )
         due = frozenset(
             name for name, since in missing.items() if view.now - since >= QUARANTINE_SECONDS
         )
         return PodGcPass(FrozenMap(missing), due, has_begun=True)
-    if isinstance(event, ReconcileRan):
+    if isinstance(seen, ReconcileRan):
         yield from (
-            f"{event.sentence()}, but has not checked whether node {n} exists, although it has "
+            f"{seen.sentence()}, but has not checked whether node {n} exists, although it has "
             f"been missing from the cache for {QUARANTINE_SECONDS} s"
-            for n in sorted(state.due)
+            for n in sorted(sweep.due)
         )
-        return state
-    match event.request:
+        return sweep
+    match seen.request:
         case Get(key=name):
-            if name not in state.due:
+            if name not in sweep.due:
                 yield (
-                    f"{event.sentence()}, although the node has been missing from the cache for "
+                    f"{seen.sentence()}, although the node has been missing from the cache for "
                     f"less than {QUARANTINE_SECONDS} s"
                 )
-            return evolve(state, due=state.due - {name})
-        case UpdateStatus(obj=pod) if not event.response.ok:
-            return evolve(state, untold=key_of(pod))
-        case Delete(key=key) if key == state.untold:
+            return evolve(sweep, due=sweep.due - {name})
+        case UpdateStatus(obj=pod) if not seen.response.ok:
+            return evolve(sweep, untold=key_of(pod))
+        case Delete(key=key) if key == sweep.untold:
             yield (
-                f"{event.sentence()}, although the preceding update to mark the pod Failed did not "
+                f"{seen.sentence()}, although the preceding update to mark the pod Failed did not "
                 "succeed"
             )
-    return state
+    return sweep
 
 
 @frozen
@@ -175,43 +175,42 @@ class PodGcWork:
     by=(POD_GC,),
 )
 def podgc_pass_deletes_all_collectable_pods(
-    work: PodGcWork, event: ReconcileBegan | Answered | ReconcileRan
+    work: PodGcWork, seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, PodGcWork]:
     """One pass force-deletes all orphaned and stuck pods, and exactly the surplus terminated ones.
 
     Of those, evicted pods go first, and then the oldest. A pod that is not terminal is first marked
     Failed and, if its node is gone, as a disruption target.
     """
-    if event.process != POD_GC:
+    if seen.process != POD_GC:
         return work
-    if isinstance(event, ReconcileBegan):
-        return PodGcWork(event.view)
+    if isinstance(seen, ReconcileBegan):
+        return PodGcWork(seen.view)
     if work.view is None:
         return work
-    if isinstance(event, ReconcileRan):
+    if isinstance(seen, ReconcileRan):
         yield from (
-            f"{event.sentence()}, but {each}"
-            for each in _find_unhandled_pod_errors(work, work.view)
+            f"{seen.sentence()}, but {each}" for each in _find_unhandled_pod_errors(work, work.view)
         )
         return PodGcWork()
-    match event.request:
-        case Get(key=name) if event.response.code == 404:
+    match seen.request:
+        case Get(key=name) if seen.response.code == 404:
             return evolve(work, gone=work.gone | {name})
         case UpdateStatus(obj=Pod() as pod):
             key = key_of(pod)
             if pod.status.phase != "Failed" or is_terminal(work.view.get(Pod.kind, key)):
-                yield f"{event.sentence()}; expected only updates that fail a non-terminal pod"
+                yield f"{seen.sentence()}; expected only updates that fail a non-terminal pod"
             if pod.spec.node_name in work.gone and not is_disruption_target(pod):
-                yield f"{event.sentence()}, but the orphaned pod gets no DisruptionTarget condition"
+                yield f"{seen.sentence()}, but the orphaned pod gets no DisruptionTarget condition"
             if pod.status.rest.get("observedGeneration", 0) != pod.metadata.generation:
-                yield f"{event.sentence()}, but observedGeneration is not the pod's generation"
-            handled = work.handled if event.response.ok else work.handled | {key}
+                yield f"{seen.sentence()}, but observedGeneration is not the pod's generation"
+            handled = work.handled if seen.response.ok else work.handled | {key}
             return evolve(work, marked=work.marked | {key}, handled=handled)
         case Delete(key=key, grace_period_seconds=grace):
             if grace != 0:
-                yield f"{event.sentence()} with a grace period, although no kubelet will end it"
+                yield f"{seen.sentence()} with a grace period, although no kubelet will end it"
             if key not in work.marked and not is_terminal(work.view.get(Pod.kind, key)):
-                yield f"{event.sentence()}, although the pod has not been marked Failed"
+                yield f"{seen.sentence()}, although the pod has not been marked Failed"
             return evolve(work, handled=work.handled | {key})
     return work
 

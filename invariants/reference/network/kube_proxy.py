@@ -63,34 +63,34 @@ class ProxyViews:
     by=(PROXY_PROCESS_PREFIX,),
 )
 def kube_proxy_rules_match_cache(
-    state: ProxyViews, event: ReconcileBegan | RulesWritten
+    known: ProxyViews, seen: ReconcileBegan | RulesWritten
 ) -> Generator[str, None, ProxyViews]:
     """The rules that kube-proxy writes match the Service and EndpointSlices in its informer
     caches.
     """
-    if isinstance(event, ReconcileBegan):
-        return ProxyViews(state.views.set(event.process, event.view))
-    view = state.views[f"{PROXY_PROCESS_PREFIX}{event.node}"]
-    service = view.get(Service, event.service)
-    written, addresses = dict(event.chains), set()
+    if isinstance(seen, ReconcileBegan):
+        return ProxyViews(known.views.set(seen.process, seen.view))
+    view = known.views[f"{PROXY_PROCESS_PREFIX}{seen.node}"]
+    service = view.get(Service, seen.service)
+    written, addresses = dict(seen.chains), set()
     if service is not None:
         slices = slices_of(service, view.list(EndpointSlice))
         for address, port, is_local in service_frontends(service):
             addresses.add(address)
-            backends = expected_backends(port, slices, event.node if is_local else "")
+            backends = expected_backends(port, slices, seen.node if is_local else "")
             if address not in written:
-                yield f"{event.sentence()}, but has no rule for the Service's address {address}"
+                yield f"{seen.sentence()}, but has no rule for the Service's address {address}"
             elif chain_backends(written[address]) not in (
                 backends,
-                *_hinted_backend_sets(port, slices, event.node, is_local),
+                *_hinted_backend_sets(port, slices, seen.node, is_local),
             ):
                 yield (
-                    f"{event.sentence()}; expected the backends of {address} to be "
+                    f"{seen.sentence()}; expected the backends of {address} to be "
                     f"{format_backends(backends)}, according to kube-proxy's cache"
                 )
     for address in sorted(set(written) - addresses):
-        yield f"{event.sentence()}, but {address} is not an address of that Service"
-    return state
+        yield f"{seen.sentence()}, but {address} is not an address of that Service"
+    return known
 
 
 @transition(

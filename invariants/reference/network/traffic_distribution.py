@@ -77,7 +77,7 @@ def hints_did_not_apply(
     reads=lambda plane: None,
     ghosts=(last_cross_zone_request,),
 )
-def traffic_distribution_keeps_requests_in_zone(nothing: None, cross_zone: str) -> Iterator[str]:
+def traffic_distribution_keeps_requests_in_zone(nothing: None, from_afar: str) -> Iterator[str]:
     """Requests stay in the client's zone while a pod in that zone can serve them."""
-    if cross_zone:
-        yield cross_zone
+    if from_afar:
+        yield from_afar

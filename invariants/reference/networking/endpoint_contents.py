@@ -96,19 +96,19 @@ def _wrongly_dropped_pods(
     sees=(Asked,),
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
-def endpointslice_writes_match_cached_service(nothing: None, event: Asked) -> Iterator[str]:
+def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Iterator[str]:
     """The controller writes only the slices that it manages, with the contents that it sees.
 
     It writes none for a Service without a selector or of type ExternalName. It creates none for a
     Service that is being deleted, or while an existing slice has room for all new endpoints. An
     endpoint stays in its slice for as long as its ports are the same.
     """
-    request, view = event.request, event.view
-    service = view.get(Service, str(event.key))
+    request, view = seen.request, seen.view
+    service = view.get(Service, str(seen.key))
     if service is None or not isinstance(request, Create | Update | Delete):
         return
     if not has_managed_endpoints(service):
-        yield f"{event.sentence()}, although Service {event.key} selects no pods"
+        yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
         return
     written = getattr(request, "obj", None)
     if not isinstance(request, Create):
@@ -116,15 +116,15 @@ def endpointslice_writes_match_cached_service(nothing: None, event: Asked) -> It
         cached = view.get(EndpointSlice, key)
         if cached is not None and not is_slice_of_service(cached, service):
             yield (
-                f"{event.sentence()}, although that slice is being deleted, or belongs to another "
+                f"{seen.sentence()}, although that slice is being deleted, or belongs to another "
                 "manager or Service"
             )
         elif cached is not None and is_controlled_by(cached, service):
             kept = getattr(written, "endpoints", ())
             if cached.endpoints and not kept and getattr(written, "ports", ()):
-                yield f"{event.sentence()}, which leaves the slice empty instead of deleting it"
+                yield f"{seen.sentence()}, which leaves the slice empty instead of deleting it"
             for name in _wrongly_dropped_pods(view, service, cached, kept):
-                yield f"{event.sentence()}, which removes the only endpoint of pod {name}"
+                yield f"{seen.sentence()}, which removes the only endpoint of pod {name}"
     if not isinstance(written, EndpointSlice):
         return
     pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
@@ -132,12 +132,12 @@ def endpointslice_writes_match_cached_service(nothing: None, event: Asked) -> It
         *find_slice_content_errors(service, written, pods),
         *_find_topology_errors(view, service, written),
     )
-    yield from (f"{event.sentence()}: {why}" for why in errors)
+    yield from (f"{seen.sentence()}: {why}" for why in errors)
     if isinstance(request, Create):
         if is_deleting(service):
-            yield f"{event.sentence()}, although Service {event.key} is being deleted"
+            yield f"{seen.sentence()}, although Service {seen.key} is being deleted"
         elif other := _slice_with_room(view, service, written, pods):
-            yield f"{event.sentence()}, although {other} has room for the new endpoints"
+            yield f"{seen.sentence()}, although {other} has room for the new endpoints"
 
 
 @transition(
@@ -152,12 +152,12 @@ def endpointslice_sync_skips_no_needed_write(
     action: Action,
     after: ControlPlane,
     observed: tuple[Any, ...],
-    missed: MissedKeys = frozenset(),
+    asleep: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """A sync writes nothing only if the cached slices match the cached Service, pods and nodes."""
     began = observed[-1]
     # Anomaly J20: after one of its slices is relabelled, a Service gets no further updates.
-    if not isinstance(began, ReconcileBegan) or began.key in keys_stalled_by("J20", missed):
+    if not isinstance(began, ReconcileBegan) or began.key in keys_stalled_by("J20", asleep):
         return
     view = began.view
     service = view.get(Service, str(began.key))

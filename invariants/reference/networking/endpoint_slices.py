@@ -40,40 +40,40 @@ from wavetank.model.semantic_types import Uid
     by=(ENDPOINT_SLICE_CONTROLLER,),
 )
 def endpointslice_endpoints_match_cached_pods(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """The controller writes only endpoints that match the pods in its cache.
 
     No slice has more endpoints than ``--max-endpoints-per-slice``.
     """
-    written = getattr(event.request, "obj", None)
-    if not isinstance(written, EndpointSlice) or not event.process.startswith(
+    written = getattr(seen.request, "obj", None)
+    if not isinstance(written, EndpointSlice) or not seen.process.startswith(
         ENDPOINT_SLICE_CONTROLLER
     ):
         return
-    limit = event.view.flags.get("max-endpoints-per-slice", 100)
+    limit = seen.view.flags.get("max-endpoints-per-slice", 100)
     if len(written.endpoints) > limit:
         yield (
-            f"{event.sentence()} with {len(written.endpoints)} endpoints, exceeding "
+            f"{seen.sentence()} with {len(written.endpoints)} endpoints, exceeding "
             f"--max-endpoints-per-slice={limit}"
         )
-    service = event.view.get(Service, str(event.key))
+    service = seen.view.get(Service, str(seen.key))
     if service is None:
-        yield f"{event.sentence()}, but Service {event.key} is not in its cache"
+        yield f"{seen.sentence()}, but Service {seen.key} is not in its cache"
         return
     if not is_controlled_by(written, service):
         yield (
-            f"{event.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
+            f"{seen.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
             "name"
         )
-    pods = backend_pods(service, event.view.list(Pod, service.metadata.namespace))
+    pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
     expected: dict[tuple[str, str], EndpointConditions] = {
         (pod.metadata.uid, pod.status.pod_ip): endpoint_conditions(service, pod) for pod in pods
     }
     for uid, address, conditions in count_endpoints(written.endpoints):
         if expected.get((uid, address)) != conditions:
             yield (
-                f"{event.sentence()} with endpoint {address}, but no pod in its cache has that "
+                f"{seen.sentence()} with endpoint {address}, but no pod in its cache has that "
                 "address and those conditions"
             )
 

@@ -28,19 +28,19 @@ from wavetank.model.interface import Action
 
 
 @history("kube", source="endpoints_controller.go", sees=(Asked,), by=(ENDPOINTS_CONTROLLER,))
-def endpoints_of_selectorless_service_are_untouched(nothing: None, event: Asked) -> Iterator[str]:
+def endpoints_of_selectorless_service_are_untouched(nothing: None, seen: Asked) -> Iterator[str]:
     """The Endpoints controller writes only for Services that select pods.
 
     It deletes only its own Endpoints objects, and only those without a Service.
     """
-    service = event.view.get(Service, str(event.key))
-    if isinstance(event.request, Delete):
-        cached = event.view.get("Endpoints", event.request.key)
+    service = seen.view.get(Service, str(seen.key))
+    if isinstance(seen.request, Delete):
+        cached = seen.view.get("Endpoints", seen.request.key)
         labels = {} if cached is None else dict(cached.metadata.labels)
         if service is not None or not ENDPOINTS_MANAGED_BY_LABEL.items() <= labels.items():
-            yield f"{event.sentence()}, although a Service or a user still manages that object"
+            yield f"{seen.sentence()}, although a Service or a user still manages that object"
     elif service is None or not has_managed_endpoints(service):
-        yield f"{event.sentence()}, although Service {event.key} selects no pods"
+        yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
 
 
 @transition(

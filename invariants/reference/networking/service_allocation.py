@@ -89,43 +89,41 @@ class RepairPass:
     by=(REPAIR_CONTROLLER,),
 )
 def service_repair_frees_leaks_after_three_passes(
-    repair: RepairPass, event: ReconcileBegan | Answered | ReconcileRan
+    repair: RepairPass, seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, RepairPass]:
     """A repair pass releases exactly the allocations that three consecutive passes found unused."""
-    if event.process != REPAIR_CONTROLLER:
+    if seen.process != REPAIR_CONTROLLER:
         return repair
-    if isinstance(event, ReconcileBegan):
-        return RepairPass(repair.misses if event.memory else FrozenMap(), str(event.key))
-    if isinstance(event, ReconcileRan):
-        if not repair.range and not event.requeue_after:
+    if isinstance(seen, ReconcileBegan):
+        return RepairPass(repair.misses if seen.memory else FrozenMap(), str(seen.key))
+    if isinstance(seen, ReconcileRan):
+        if not repair.range and not seen.requeue_after:
             yield (
-                f"{event.sentence()}: the repair loop fails, although it is not an error that no "
+                f"{seen.sentence()}: the repair loop fails, although it is not an error that no "
                 "allocation exists yet"
             )
-        if repair.used is None or not event.requeue_after:
+        if repair.used is None or not seen.requeue_after:
             return repair
         if repair.given != repair.left:
             yield (
-                f"{event.sentence()}, leaving {sorted(repair.given)} allocated; expected "
+                f"{seen.sentence()}, leaving {sorted(repair.given)} allocated; expected "
                 f"{sorted(repair.left)}"
             )
         unused = repair.given - repair.used
         earlier = (each for each in repair.misses.get(repair.range, ()) if each in unused)
         return RepairPass(repair.misses.set(repair.range, tuple(sorted((*earlier, *unused)))))
-    if not event.response.ok:
-        is_missing = isinstance(event.request, Get) and event.response.code == 404
+    if not seen.response.ok:
+        is_missing = isinstance(seen.request, Get) and seen.response.code == 404
         return RepairPass(repair.misses) if is_missing else repair
-    if isinstance(event.request, List):
-        values = (each for kv in event.response.obj for each in allocated_ips_and_ports(kv.value))
+    if isinstance(seen.request, List):
+        values = (each for kv in seen.response.obj for each in allocated_ips_and_ports(kv.value))
         # Keep the values of this range: node ports contain "port", and IP addresses a dot.
         marker = "port" if repair.range == NODE_PORT_RANGE_NAME else "."
         return evolve(repair, used=frozenset(each for each in values if marker in each))
-    allocated = range_allocation_values(event.response.obj)
-    if isinstance(event.request, Update) and (
-        allocated != repair.left or allocated == repair.given
-    ):
+    allocated = range_allocation_values(seen.response.obj)
+    if isinstance(seen.request, Update) and (allocated != repair.left or allocated == repair.given):
         yield (
-            f"{event.sentence()}: the allocations go from {sorted(repair.given)} to "
+            f"{seen.sentence()}: the allocations go from {sorted(repair.given)} to "
             f"{sorted(allocated)}; expected "
             f"{'no update' if repair.left == repair.given else sorted(repair.left)}"
         )

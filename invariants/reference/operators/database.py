@@ -31,41 +31,41 @@ from wavetank.model.semantic_types import Uid
 @history(
     "kube", source="Sieve, OSDI 2022: unobserved states", sees=(Asked,), by=(DATABASE_OPERATOR,)
 )
-def database_operator_makes_only_needed_changes(nothing: None, event: Asked) -> Iterator[str]:
+def database_operator_makes_only_needed_changes(nothing: None, seen: Asked) -> Iterator[str]:
     """The operator creates only missing objects and deletes only those that no member needs.
 
     A new claim has the requested size. A pod is deleted only once, and a claim only after its pod.
     """
-    request, view = event.request, event.view
-    database = view.get(DATABASE_KIND, str(event.key))
+    request, view = seen.request, seen.view
+    database = view.get(DATABASE_KIND, str(seen.key))
     if isinstance(request, Create):
         obj: Any = request.obj
         existing = view.get(obj.kind, key_of(obj))
         if existing is not None and existing.metadata.labels == obj.metadata.labels:
-            yield f"{event.sentence()}, although that object already exists"
+            yield f"{seen.sentence()}, although that object already exists"
         size = database.spec["gigabytes"] * GIB
         if (
             isinstance(obj, PersistentVolumeClaim)
             and obj.spec.resources.requests["storage"] != size
         ):
             yield (
-                f"{event.sentence()} with the wrong size; Database {event.key} specifies "
+                f"{seen.sentence()} with the wrong size; Database {seen.key} specifies "
                 f"{size // GIB} GiB"
             )
     elif isinstance(request, Delete):
         name, _, ordinal = request.key.rpartition("-")
         obj, pod = view.get(request.kind, request.key), view.get("Pod", request.key)
-        if name != event.key or (obj is pod and is_deleting(pod)):
+        if name != seen.key or (obj is pod and is_deleting(pod)):
             yield (
-                f"{event.sentence()}, but that object belongs to another Database or is already "
+                f"{seen.sentence()}, but that object belongs to another Database or is already "
                 "terminating"
             )
         elif not is_deleting(database) and int(ordinal) < database.spec["members"]:
-            yield f"{event.sentence()}, although a member of the Database still needs it"
+            yield f"{seen.sentence()}, although a member of the Database still needs it"
         elif (
             not is_deleting(database) and pod is not None and obj is not pod and pod.metadata.labels
         ):
-            yield f"{event.sentence()}, although the pod that uses it still exists"
+            yield f"{seen.sentence()}, although the pod that uses it still exists"
 
 
 @history(
@@ -77,30 +77,26 @@ def database_operator_makes_only_needed_changes(nothing: None, event: Asked) -> 
     by=(DATABASE_OPERATOR,),
 )
 def database_operator_checks_owner_uid_on_delete(
-    synced_uid: Uid, event: Asked | ApiEvent
+    acts_for: Uid, seen: Asked | ApiEvent
 ) -> Generator[str, None, Uid]:
     """The operator deletes only objects of the Database it is reconciling, not of a recreated
     one.
     """
-    if isinstance(event, Asked):
-        if event.process != DATABASE_OPERATOR or not isinstance(event.request, Delete):
-            return synced_uid
-        database: Any = event.view.get(DATABASE_KIND, str(event.key))
-        return synced_uid if database is None else database.metadata.uid
-    if (
-        event.by != DATABASE_OPERATOR
-        or not isinstance(event.request, Delete)
-        or event.before is None
-    ):
-        return synced_uid
-    owner = controller_of(event.before)
-    if owner is not None and owner.uid != synced_uid and not is_deleting(event.before):
+    if isinstance(seen, Asked):
+        if seen.process != DATABASE_OPERATOR or not isinstance(seen.request, Delete):
+            return acts_for
+        database: Any = seen.view.get(DATABASE_KIND, str(seen.key))
+        return acts_for if database is None else database.metadata.uid
+    if seen.by != DATABASE_OPERATOR or not isinstance(seen.request, Delete) or seen.before is None:
+        return acts_for
+    owner = controller_of(seen.before)
+    if owner is not None and owner.uid != acts_for and not is_deleting(seen.before):
         yield (
-            f"{event.sentence()}: the operator was reconciling {owner.kind} {owner.name} with UID "
-            f"{synced_uid}, but the object belongs to another {owner.kind} of that name, with UID "
+            f"{seen.sentence()}: the operator was reconciling {owner.kind} {owner.name} with UID "
+            f"{acts_for}, but the object belongs to another {owner.kind} of that name, with UID "
             f"{owner.uid}"
         )
-    return synced_uid
+    return acts_for
 
 
 @history(
@@ -109,12 +105,12 @@ def database_operator_checks_owner_uid_on_delete(
     sees=(Asked,),
     by=("database-operator",),
 )
-def database_operator_adds_finalizer_first(nothing: None, event: Asked) -> Iterator[str]:
+def database_operator_adds_finalizer_first(nothing: None, seen: Asked) -> Iterator[str]:
     """The operator adds its finalizer to a Database before it creates anything for it."""
-    database = event.view.get(DATABASE_KIND, str(event.key))
-    if isinstance(event.request, Create) and not database.metadata.finalizers:
+    database = seen.view.get(DATABASE_KIND, str(seen.key))
+    if isinstance(seen.request, Create) and not database.metadata.finalizers:
         yield (
-            f"{event.sentence()} before adding its finalizer to Database {event.key}; if the "
+            f"{seen.sentence()} before adding its finalizer to Database {seen.key}; if the "
             "Database is deleted now, the object leaks"
         )
 
@@ -127,23 +123,23 @@ def database_operator_adds_finalizer_first(nothing: None, event: Asked) -> Itera
     by=(DATABASE_OPERATOR,),
 )
 def database_operator_removes_finalizer_last(
-    owners: frozenset[str], event: Answered | ReconcileBegan
+    owners: frozenset[str], seen: Answered | ReconcileBegan
 ) -> Generator[str, None, frozenset[str]]:
     """The operator keeps a Database's finalizer while the API server lists any of its
     dependents.
     """
     # The monitor's state is the owner UIDs of the objects that this sync has listed.
-    if isinstance(event, ReconcileBegan):
+    if isinstance(seen, ReconcileBegan):
         return frozenset()
-    request = event.request
-    if event.process != DATABASE_OPERATOR:
+    request = seen.request
+    if seen.process != DATABASE_OPERATOR:
         return owners
     if isinstance(request, Update) and request.obj.metadata.uid in owners:
         yield (
-            f"{event.sentence()} to remove its finalizer, although its last LIST still returned a "
+            f"{seen.sentence()} to remove its finalizer, although its last LIST still returned a "
             "dependent of the Database"
         )
-    listed = event.response.obj if isinstance(request, List) and event.response.ok else ()
+    listed = seen.response.obj if isinstance(request, List) and seen.response.ok else ()
     return owners.union(each.uid for kv in listed for each in kv.value.metadata.owner_references)
 
 

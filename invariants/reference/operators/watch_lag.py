@@ -102,7 +102,7 @@ def database_operator_keeps_members_despite_watch_lag(
     action: Action,
     after: ControlPlane,
     observed: tuple[Asked, ...],
-    desired: DesiredMembers,
+    wanted: DesiredMembers,
 ) -> Iterator[str]:
     """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
     more.
@@ -115,8 +115,8 @@ def database_operator_keeps_members_despite_watch_lag(
             continue
         obj = before.stored_object(request.kind, request.key)
         owner = None if obj is None else controller_of(obj)
-        if owner is not None and owner.uid in desired:
-            members, since = desired[owner.uid]
+        if owner is not None and owner.uid in wanted:
+            members, since = wanted[owner.uid]
             age = after.clock - since
             if int(request.key.rpartition("-")[2]) < members and age >= LONG_LAG:
                 yield (

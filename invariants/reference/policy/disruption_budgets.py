@@ -43,28 +43,28 @@ from wavetank.model.semantic_types import ProcessName
     sees=(Asked,),
     by=(DISRUPTION_CONTROLLER,),
 )
-def pdb_status_matches_cache(nothing: None, event: Asked) -> Generator[str, None, None]:
+def pdb_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """The disruption controller writes a budget status that matches the pods in its cache.
 
     The write carries the cached resourceVersion. Without it, the write could undo a concurrent
     eviction.
     """
-    request = event.request
-    if not isinstance(request, UpdateStatus) or not event.process.startswith(DISRUPTION_CONTROLLER):
+    request = seen.request
+    if not isinstance(request, UpdateStatus) or not seen.process.startswith(DISRUPTION_CONTROLLER):
         return
-    budget, view = request.obj, event.view
+    budget, view = request.obj, seen.view
     if not isinstance(budget, PodDisruptionBudget):
         return
     if request.resource_version is None:
         yield (
-            f"{event.sentence()} without a resourceVersion, so it may overwrite a concurrent "
+            f"{seen.sentence()} without a resourceVersion, so it may overwrite a concurrent "
             "eviction"
         )
         return
     cached = view.get(PodDisruptionBudget, key_of(budget))
     if cached is not None and request.resource_version != view.resource_version(budget):
         yield (
-            f"{event.sentence()}: it combines a newer resourceVersion with counts computed from "
+            f"{seen.sentence()}: it combines a newer resourceVersion with counts computed from "
             "the older cached version"
         )
         return
@@ -74,7 +74,7 @@ def pdb_status_matches_cache(nothing: None, event: Asked) -> Generator[str, None
     if is_fail_safe and not isinstance(budget.spec.min_available, int):
         return  # if the expected number of pods is unknown, no disruption is allowed
     if error := _find_sync_error(budget, cached, view):
-        yield f"{event.sentence()}: {error}"
+        yield f"{seen.sentence()}: {error}"
 
 
 def _is_fail_safe_status(budget: PodDisruptionBudget, cached: PodDisruptionBudget) -> bool:
@@ -173,21 +173,21 @@ def _find_scale_error(budget: PodDisruptionBudget, view: View, reads: ScaleReads
     by=(DISRUPTION_CONTROLLER,),
 )
 def pdb_expected_pods_sums_desired_replicas(
-    syncs: SyncReadsByProcess, event: ReconcileBegan | Asked | Answered | ReconcileRan
+    syncs: SyncReadsByProcess, seen: ReconcileBegan | Asked | Answered | ReconcileRan
 ) -> Generator[str, None, SyncReadsByProcess]:
     """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
 
     If that sum is unknown, the budget allows no disruption. A sync omits its write only if the
     status is correct already.
     """
-    name = event.process
-    if isinstance(event, ReconcileBegan):
-        return syncs.set(name, (event.view, ()))
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        return syncs.set(name, (seen.view, ()))
     if name not in syncs:
         return syncs
     view, reads = syncs[name]
-    if isinstance(event, Answered):
-        request, response = event.request, event.response
+    if isinstance(seen, Answered):
+        request, response = seen.request, seen.response
         if not isinstance(request, Get):
             return syncs
         found = response.obj if response.ok else None
@@ -195,16 +195,16 @@ def pdb_expected_pods_sums_desired_replicas(
         uid = "" if found is None else found.metadata.uid
         answer = f"{request.kind} {request.key}", response.code, uid, size
         return syncs.set(name, (view, (*reads, answer)))
-    if isinstance(event, Asked):
-        budget, connective = getattr(event.request, "obj", None), " with"
+    if isinstance(seen, Asked):
+        budget, connective = getattr(seen.request, "obj", None), " with"
         if not isinstance(budget, PodDisruptionBudget):
             return syncs
     else:
         has_failed = any(each[1] not in (200, 404) for each in reads)
-        budget = None if has_failed else view.get(PodDisruptionBudget, str(event.key))
+        budget = None if has_failed else view.get(PodDisruptionBudget, str(seen.key))
         connective = ", and leaves"
     if budget is not None and (error := _find_scale_error(budget, view, reads)):
-        yield f"{event.sentence()}{connective} {error}"
+        yield f"{seen.sentence()}{connective} {error}"
     return syncs.discard(name)
 
 
@@ -241,7 +241,7 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    charged_pods: frozenset[str],
+    paid: frozenset[str],
 ) -> Iterator[str]:
     """An evicted pod stays in disruptedPods until it is terminating or two minutes have passed.
 
@@ -265,7 +265,7 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
             is_selected = selector_matches(event.obj.spec.selector, pod.metadata.labels)
             if (
                 is_selected
-                and key_of(pod) in charged_pods
+                and key_of(pod) in paid
                 and pod.metadata.creation_timestamp <= evicted_at
             ):
                 yield with_subject(
@@ -283,7 +283,7 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
     by=(DISRUPTION_CONTROLLER,),
 )
 def pdb_resyncs_when_disrupted_pod_entry_expires(
-    due: FrozenMap[str, int], event: ReconcileBegan | Answered | ReconcileRan
+    due: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """The controller syncs a budget again when an entry in disruptedPods expires.
 
@@ -291,24 +291,24 @@ def pdb_resyncs_when_disrupted_pod_entry_expires(
     checked, because their status can always be computed.
     """
     # The monitor's state is, by process, the seconds until the synced budget's next entry expires.
-    name = event.process
-    if isinstance(event, ReconcileBegan):
-        budget = event.view.get(PodDisruptionBudget, str(event.key))
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        budget = seen.view.get(PodDisruptionBudget, str(seen.key))
         if budget and budget.status.disrupted_pods and isinstance(budget.spec.min_available, int):
             evicted = budget.status.disrupted_pods
             times_left = (
-                evicted[pod.metadata.name] + DELETION_TIMEOUT - event.view.now
-                for pod in pods_covered_by(budget, event.view.list(Pod))
+                evicted[pod.metadata.name] + DELETION_TIMEOUT - seen.view.now
+                for pod in pods_covered_by(budget, seen.view.list(Pod))
                 if pod.metadata.name in evicted and not is_deleting(pod)
             )
             if soonest := min((each for each in times_left if each > 0), default=0):
                 return due.set(name, soonest)
-    elif isinstance(event, Answered):
-        if event.response.ok:
+    elif isinstance(seen, Answered):
+        if seen.response.ok:
             return due
-    elif name in due and (event.requeue_after is None or event.requeue_after > due[name]):
+    elif name in due and (seen.requeue_after is None or seen.requeue_after > due[name]):
         yield (
-            f"{event.sentence()}, but does not requeue the PodDisruptionBudget for when a "
+            f"{seen.sentence()}, but does not requeue the PodDisruptionBudget for when a "
             f"disruptedPods entry expires in {due[name]} s"
         )
     return due.discard(name) if name in due else due

@@ -33,18 +33,18 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(QUOTA_CONTROLLER,),
 )
-def quota_status_matches_cache(nothing: None, event: Asked) -> Iterator[str]:
+def quota_status_matches_cache(nothing: None, seen: Asked) -> Iterator[str]:
     """The quota controller writes the usage of the objects in its cache.
 
     The write carries the cached resourceVersion. Without it, it could undo a concurrent charge.
     """
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if isinstance(request, UpdateStatus) and isinstance(request.obj, ResourceQuota):
         if request.resource_version != view.resource_version(request.obj):
-            yield f"{event.sentence()} without the resourceVersion that its counts are based on"
+            yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
         namespace = request.obj.metadata.namespace
         errors = find_quota_status_errors(request.obj, lambda kind: view.list(kind, namespace))
-        yield from (f"{event.sentence()}: {why}" for why in errors)
+        yield from (f"{seen.sentence()}: {why}" for why in errors)
 
 
 def _actual_resources(pod: Pod) -> list[object]:

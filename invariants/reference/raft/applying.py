@@ -71,12 +71,12 @@ def raft_ready_delivers_all_committed_entries(member_id: MemberId, member: Membe
 
 @transition("raft", source="etcd-io/raft raft.go reduceUncommittedSize", each=members_of)
 def raft_apply_reduces_uncommitted_size(
-    member_id: MemberId, before: Member, action: Action, after: Member
+    member_id: MemberId, was: Member, action: Action, now: Member
 ) -> Iterator[str]:
     """Applying entries reduces the leader's uncommitted size by their payload size."""
-    if before.memory is None or after.memory is None:
+    if was.memory is None or now.memory is None:
         return
-    old, new = before.memory.node, after.memory.node
+    old, new = was.memory.node, now.memory.node
     if new.applied > old.applied and remains_leader(old, new) and new.log is old.log:
         freed = sum(
             len(dummy_payload_of(each)) for each in old.log.between(old.applied, new.applied)

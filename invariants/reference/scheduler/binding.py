@@ -113,9 +113,9 @@ def a_pod_was_not_bound(
     reads=read_no_state,
     needs=lambda plane: plane.config.faults.get("refuse write", 0) > 0,
 )
-def scheduler_binding_failed(nothing: None, has_failed: bool) -> bool:
+def scheduler_binding_failed(nothing: None, was_refused: bool) -> bool:
     """A binding has failed, so the scheduler must forget the assumed pod."""
-    return has_failed
+    return was_refused
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 106361", each=processes, when=_schedulers)

@@ -33,18 +33,18 @@ ROUNDING_TOLERANCE = 3
     by=(SCHEDULER_PROCESS,),
 )
 def scheduler_places_only_schedulable_pods(
-    nothing: None, event: Asked | Reserves
+    nothing: None, seen: Asked | Reserves
 ) -> Generator[str, None, None]:
     """A scheduler places no pod that is gated, terminating, bound or meant for another one."""
     # The decision is (pod key, node name), or None.
-    choice = scheduling_decision(event)
-    pod = choice and event.view.get(Pod, choice[0])
+    choice = scheduling_decision(seen)
+    pod = choice and seen.view.get(Pod, choice[0])
     if not pod:
         return
     if not needs_scheduling(pod):
-        yield f"{event.sentence()}, although the pod is gated, terminating, terminal or bound"
-    elif pod.spec.scheduler_name not in scheduler_names([event.memory.config]):
-        yield f"{event.sentence()}, although the pod's schedulerName is {pod.spec.scheduler_name}"
+        yield f"{seen.sentence()}, although the pod is gated, terminating, terminal or bound"
+    elif pod.spec.scheduler_name not in scheduler_names([seen.memory.config]):
+        yield f"{seen.sentence()}, although the pod's schedulerName is {pod.spec.scheduler_name}"
 
 
 @history(
@@ -54,24 +54,24 @@ def scheduler_places_only_schedulable_pods(
     by=(SCHEDULER_PROCESS,),
 )
 def scheduler_picks_nominated_or_top_scoring_node(
-    nothing: None, event: Asked | Reserves
+    nothing: None, seen: Asked | Reserves
 ) -> Generator[str, None, None]:
     """A pod goes to its nominated node if it fits there, and otherwise to the highest score.
 
     This is checked in small clusters, for the default plugins of the current release.
     """
-    choice = scheduling_decision(event)
-    if choice is None or not 1 < len(event.view.cache(Node)) <= MAX_CHECKED_NODES:
+    choice = scheduling_decision(seen)
+    if choice is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
         return
-    pod, chosen = event.view.get(Pod, choice[0]), choice[1]
-    attempt = pod and cached_scheduling_attempt(event.view, event.memory, pod)
+    pod, chosen = seen.view.get(Pod, choice[0]), choice[1]
+    attempt = pod and cached_scheduling_attempt(seen.view, seen.memory, pod)
     if not attempt or not all(map(attempt.is_certain, attempt.nodes)):
         return
     feasible = [name for name in attempt.nodes if attempt.find_conflict(name) is None]
     nominated = attempt.pod.status.nominated_node_name
     if nominated in feasible:
         if chosen != nominated:
-            yield f"{event.sentence()}, although the pod fits on its nominated node {nominated}"
+            yield f"{seen.sentence()}, although the pod fits on its nominated node {nominated}"
         return
     if len(feasible) < 2 or chosen not in feasible or attempt.setting("release") == "1.20":
         return
@@ -83,7 +83,7 @@ def scheduler_picks_nominated_or_top_scoring_node(
             for plugin, points in scores[best].items()
             if points != scores[chosen][plugin]
         )
-        yield f"{event.sentence()}, although node {best} has a higher score: {differences}"
+        yield f"{seen.sentence()}, although node {best} has a higher score: {differences}"
 
 
 @history(
@@ -92,7 +92,7 @@ def scheduler_picks_nominated_or_top_scoring_node(
     sees=(NodesEvaluated,),
 )
 def scheduler_filters_and_scores_every_node(
-    nothing: None, event: NodesEvaluated
+    nothing: None, seen: NodesEvaluated
 ) -> Generator[str, None, None]:
     """Every node gets the right filter verdict and score, whether or not it is chosen.
 
@@ -100,37 +100,37 @@ def scheduler_filters_and_scores_every_node(
     release, relative to each other. ``scheduler_cycle_assumes_or_requeues_pod`` judges a cycle that
     rejects all nodes.
     """
-    pod = event.view.get(Pod, event.pod)
-    if pod is None or len(event.view.cache(Node)) > MAX_CHECKED_NODES:
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None or len(seen.view.cache(Node)) > MAX_CHECKED_NODES:
         return
-    attempt = cached_scheduling_attempt(event.view, event.memory, pod)
-    if unknown := {*event.scores, *event.rejections} - attempt.nodes.keys():
-        yield f"{event.sentence()}, including node {min(unknown)}, which is not in its cache"
+    attempt = cached_scheduling_attempt(seen.view, seen.memory, pod)
+    if unknown := {*seen.scores, *seen.rejections} - attempt.nodes.keys():
+        yield f"{seen.sentence()}, including node {min(unknown)}, which is not in its cache"
         return
-    for name in filter(attempt.surely_fits, event.rejections if event.scores else ()):
-        reasons = ", ".join(event.rejections[name].reasons)
+    for name in filter(attempt.surely_fits, seen.rejections if seen.scores else ()):
+        reasons = ", ".join(seen.rejections[name].reasons)
         yield (
-            f"{event.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
+            f"{seen.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
         )
     is_standard = attempt.has_default_filters and attempt.setting("release") != "1.20"
     for name, rejection in (
-        event.rejections.items() if is_standard and not event.memory.plugins else ()
+        seen.rejections.items() if is_standard and not seen.memory.plugins else ()
     ):
         if _is_unresolvable_rejection(pod, attempt.nodes[name], rejection.reasons[0]) is (
             not rejection.unresolvable
         ):
-            yield f"{event.sentence()}, and misjudges whether preemption could help on node {name}"
-    for name in sorted(event.scores, key=lambda e: -event.scores[e])[1:]:  # the first gets the pod
+            yield f"{seen.sentence()}, and misjudges whether preemption could help on node {name}"
+    for name in sorted(seen.scores, key=lambda e: -seen.scores[e])[1:]:  # the first gets the pod
         if why := attempt.find_conflict(name) or attempt.device_conflict(name):
-            yield f"{event.sentence()}, and accepts node {name}, which fails a filter: {why}"
-    if len(event.scores) < 2 or event.memory.plugins or attempt.setting("release") == "1.20":
+            yield f"{seen.sentence()}, and accepts node {name}, which fails a filter: {why}"
+    if len(seen.scores) < 2 or seen.memory.plugins or attempt.setting("release") == "1.20":
         return
-    expected = weighted_scores(attempt, list(event.scores))
+    expected = weighted_scores(attempt, list(seen.scores))
     totals = {name: sum(points.values()) for name, points in expected.items()}
-    offsets = [score - totals[name] for name, score in event.scores.items()]
+    offsets = [score - totals[name] for name, score in seen.scores.items()]
     # An offset that all nodes share does not change their ranking.
     if max(offsets) - min(offsets) > ROUNDING_TOLERANCE + 1:
-        yield f"{event.sentence()}, and scores them {dict(event.scores)}; expected {totals}"
+        yield f"{seen.sentence()}, and scores them {dict(seen.scores)}; expected {totals}"
 
 
 def _is_unresolvable_rejection(pod: Pod, node: Node, reason: str) -> bool | None:

@@ -43,28 +43,28 @@ from wavetank.model.interface import Action
     by=(SCHEDULER_PROCESS,),
 )
 def scheduler_binds_only_to_nodes_passing_filters(
-    nothing: None, event: Asked | Reserves
+    nothing: None, seen: Asked | Reserves
 ) -> Generator[str, None, None]:
     """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
 
     The snapshot consists of its cache and the pods that it has assumed. Pods that are nominated
     for the node count too, unless their priority is lower.
     """
-    choice = scheduling_decision(event)
+    choice = scheduling_decision(seen)
     if choice is None:
         return
-    view, (key, name) = event.view, choice
+    view, (key, name) = seen.view, choice
     node, pod = view.get(Node, name), view.get(Pod, key)
     if node is None or pod is None:
         yield (
-            f"{event.sentence()}, but that {'node' if node is None else 'pod'} is not in the "
+            f"{seen.sentence()}, but that {'node' if node is None else 'pod'} is not in the "
             "scheduler's cache"
         )
         return
-    why = cached_scheduling_attempt(view, event.memory, pod).find_conflict(name)
+    why = cached_scheduling_attempt(view, seen.memory, pod).find_conflict(name)
     if why is not None:
         yield (
-            f"{event.sentence()}, although the node fails a filter in the scheduler's own "
+            f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
             f"snapshot: {why}"
         )
 
@@ -76,10 +76,10 @@ def scheduler_binds_only_to_nodes_passing_filters(
     by=("scheduler",),
 )
 def scheduler_respects_volume_topology_and_limits(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """The scheduler binds a pod only to a node that can reach and attach the pod's volumes."""
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if not isinstance(request, Bind) or CLAIM not in view.kinds:
         return
     pod, node = view.get(Pod, request.key), view.get(Node, request.node_name)
@@ -90,14 +90,14 @@ def scheduler_respects_volume_topology_and_limits(
     for volume in filter(None, map(storage.volume_of, claims)):
         if violates_volume_affinity(volume, node):
             yield (
-                f"{event.sentence()}, but the node does not match the node affinity of "
+                f"{seen.sentence()}, but the node does not match the node affinity of "
                 f"PersistentVolume {volume.metadata.name}"
             )
     neighbours = [each for each in view.on_node(Pod, request.node_name) if not is_terminal(each)]
-    driver = scheduling_decision(event) and find_driver_over_limit(storage, pod, node, neighbours)
+    driver = scheduling_decision(seen) and find_driver_over_limit(storage, pod, node, neighbours)
     if driver:
         yield (
-            f"{event.sentence()}, but the node has reached its max volume count for CSI driver "
+            f"{seen.sentence()}, but the node has reached its max volume count for CSI driver "
             f"{driver}"
         )
 

@@ -55,15 +55,15 @@ MIN_PRIORITY = -(2**31)
     sees=(MakesRoom,),
 )
 def preemption_selects_lower_priority_victims_in_cache(
-    nothing: None, event: MakesRoom
+    nothing: None, seen: MakesRoom
 ) -> Generator[str, None, None]:
     """Every preemption victim has a lower priority than the preemptor."""
-    pod = event.view.get(Pod, event.pod)
-    for key in event.victims:
-        victim = event.view.get(Pod, key)
+    pod = seen.view.get(Pod, seen.pod)
+    for key in seen.victims:
+        victim = seen.view.get(Pod, key)
         if pod is None or victim is None or victim.spec.priority >= pod.spec.priority:
             yield (
-                f"{event.sentence()}, although victim {key} does not have a lower priority than "
+                f"{seen.sentence()}, although victim {key} does not have a lower priority than "
                 "the preemptor"
             )
 
@@ -74,32 +74,32 @@ def preemption_selects_lower_priority_victims_in_cache(
     sees=(MakesRoom,),
 )
 def preemption_victims_are_sufficient_and_minimal(
-    nothing: None, event: MakesRoom
+    nothing: None, seen: MakesRoom
 ) -> Generator[str, None, None]:
     """The victims are sufficient and minimal: the preemptor fits only once all of them are gone."""
-    pod = event.view.get(Pod, event.pod)
+    pod = seen.view.get(Pod, seen.pod)
     if pod is None:
         return
-    attempt = SchedulingAttempt(event.view, event.memory, pod)
-    victims = [each for each in attempt.placed if key_of(each[0]) in event.victims]
-    remaining = [each for each in attempt.placed if key_of(each[0]) not in event.victims]
-    why = attempt.find_conflict(event.node, remaining)
+    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
+    victims = [each for each in attempt.placed if key_of(each[0]) in seen.victims]
+    remaining = [each for each in attempt.placed if key_of(each[0]) not in seen.victims]
+    why = attempt.find_conflict(seen.node, remaining)
     if why is not None:
-        yield f"{event.sentence()}, but the preemptor still does not fit without the victims: {why}"
+        yield f"{seen.sentence()}, but the preemptor still does not fit without the victims: {why}"
     # A node over its attach limit admits only disks that it has, so sparing a pod can make room.
-    storage, csi_node = attempt.storage, attempt.csi_nodes.get(event.node)
-    neighbours = [each for each, node_name in attempt.placed if node_name == event.node]
+    storage, csi_node = attempt.storage, attempt.csi_nodes.get(seen.node)
+    neighbours = [each for each, node_name in attempt.placed if node_name == seen.node]
     is_over_limit = (
         storage and csi_node and find_exceeded_attach_limit(storage, csi_node, neighbours, ())
     )
     for victim in victims:
-        if victim[1] != event.node:
-            yield f"{event.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
+        if victim[1] != seen.node:
+            yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
         elif is_over_limit and victim[0].spec.rest.get("volumes"):
             continue
-        elif attempt.surely_fits(event.node, [*remaining, victim]):
+        elif attempt.surely_fits(seen.node, [*remaining, victim]):
             yield (
-                f"{event.sentence()}, although the preemptor would fit without evicting pod "
+                f"{seen.sentence()}, although the preemptor would fit without evicting pod "
                 f"{key_of(victim[0])}"
             )
 
@@ -118,39 +118,35 @@ victims.
     source="preemption.go: pickOneNodeForPreemption",
     sees=(MakesRoom,),
 )
-def preemption_picks_lowest_cost_node(
-    nothing: None, event: MakesRoom
-) -> Generator[str, None, None]:
+def preemption_picks_lowest_cost_node(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
     """The scheduler preempts on the cheapest node: fewest budget violations, then lowest
     priorities.
 
     On that node, it spares the pods that a budget protects first, and then the most important.
     """
-    pod = event.view.get(Pod, event.pod)
-    if pod is None or len(event.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
         return
-    attempt = SchedulingAttempt(event.view, event.memory, pod)
+    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return
-    has_budgets = PodDisruptionBudget.kind in event.view.kinds
-    budgets = event.view.list(PodDisruptionBudget) if has_budgets else ()
-    chosen_cost = preemption_cost(attempt, event.node, budgets, event.victims)
+    has_budgets = PodDisruptionBudget.kind in seen.view.kinds
+    budgets = seen.view.list(PodDisruptionBudget) if has_budgets else ()
+    chosen_cost = preemption_cost(attempt, seen.node, budgets, seen.victims)
     is_sampled = attempt.setting("min_candidate_nodes_absolute", 100) < len(attempt.nodes)
     costs = {
         name: preemption_cost(attempt, name, budgets)
         for name in attempt.nodes
-        if name == event.node or can_preemption_help(attempt, name)
+        if name == seen.node or can_preemption_help(attempt, name)
     }
     if is_sampled or (budgets and attempt.setting("release") == "1.20"):
         # Of other nodes, only one without a violation must be preferred to one that has any.
         violations = chosen_cost[0] if chosen_cost else 0
-        costs = {
-            k: e for k, e in costs.items() if k == event.node or (e and e[0] == 0 < violations)
-        }
+        costs = {k: e for k, e in costs.items() if k == seen.node or (e and e[0] == 0 < violations)}
     for name, other in costs.items():
         if other is not None and (chosen_cost is None or other < chosen_cost):
             yield (
-                f"{event.sentence()}, although preempting on node {name} is cheaper: {other} "
+                f"{seen.sentence()}, although preempting on node {name} is cheaper: {other} "
                 f"versus {chosen_cost} (compared in order: PodDisruptionBudget violations, "
                 "highest victim priority, sum of priorities, number of victims, start time)"
             )
@@ -283,8 +279,8 @@ class Nomination:
     by=(SCHEDULER_PROCESS,),
 )
 def preemption_reserves_freed_capacity(
-    nominations: FrozenMap[str, Nomination],
-    step: MakesRoom | ReconcileBegan | Notified | Asked | Reserves,
+    rooms: FrozenMap[str, Nomination],
+    seen: MakesRoom | ReconcileBegan | Notified | Asked | Reserves,
 ) -> Generator[str, None, FrozenMap[str, Nomination]]:
     """Capacity freed for a preemptor is not given to a pod of equal or lower priority.
 
@@ -292,42 +288,40 @@ def preemption_reserves_freed_capacity(
     changes or clears it (``UpdateNominatedPod``). After that, the scheduler's own nominations
     apply.
     """
-    if isinstance(step, Notified):
-        for event in step.events:
-            if event.kind == Pod.kind and event.key in nominations and event.old is not None:
+    if isinstance(seen, Notified):
+        for event in seen.events:
+            if event.kind == Pod.kind and event.key in rooms and event.old is not None:
                 old_node, new_node = (
                     each.status.nominated_node_name for each in (event.old, event.obj)
                 )
-                if (old_node or new_node) and new_node != nominations[event.key].node:
-                    nominations = nominations.discard(event.key)
-        return nominations
-    if isinstance(step, MakesRoom):
-        pod = step.view.get(Pod, step.pod)
+                if (old_node or new_node) and new_node != rooms[event.key].node:
+                    rooms = rooms.discard(event.key)
+        return rooms
+    if isinstance(seen, MakesRoom):
+        pod = seen.view.get(Pod, seen.pod)
         if pod is None:
-            return nominations
+            return rooms
         priority = pod.spec.priority
         displaced = [
-            k
-            for k, each in nominations.items()
-            if each.node == step.node and each.priority < priority
+            k for k, each in rooms.items() if each.node == seen.node and each.priority < priority
         ]
         for key in displaced:
-            nominations = nominations.discard(key)
-        return nominations.set(step.pod, Nomination(pod.metadata.uid, priority, step.node))
-    if isinstance(step, ReconcileBegan):
-        return nominations.discard(str(step.key)) if step.key in nominations else nominations
-    choice, view, memory = scheduling_decision(step), step.view, step.memory
+            rooms = rooms.discard(key)
+        return rooms.set(seen.pod, Nomination(pod.metadata.uid, priority, seen.node))
+    if isinstance(seen, ReconcileBegan):
+        return rooms.discard(str(seen.key)) if seen.key in rooms else rooms
+    choice, view, memory = scheduling_decision(seen), seen.view, seen.memory
     if choice is None:
-        return nominations
+        return rooms
     request = Bind(*choice)
     bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
-    if bound is None or node is None or not (nominations or memory.nominated):
-        return nominations
+    if bound is None or node is None or not (rooms or memory.nominated):
+        return rooms
     attempt = SchedulingAttempt(view, memory, bound)
     placed = attempt.placed
     expected = list(attempt.nominated)
     counted = {key_of(each) for each, _ in (*placed, *expected)}
-    for key, nomination in nominations.items():
+    for key, nomination in rooms.items():
         waiting = view.get(Pod, key)
         if waiting is None or waiting.metadata.uid != nomination.uid or waiting.spec.node_name:
             continue
@@ -342,10 +336,10 @@ def preemption_reserves_freed_capacity(
     if why is not None and without_nominees.find_conflict(name) is None:
         preemptors = ", ".join(key_of(each) for each, _ in nominees)
         yield (
-            f"{step.sentence()}, which takes capacity that preemption freed for the nominated pod "
+            f"{seen.sentence()}, which takes capacity that preemption freed for the nominated pod "
             f"{preemptors}: {why}"
         )
-    return nominations
+    return rooms
 
 
 @frozen

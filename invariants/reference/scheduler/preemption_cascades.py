@@ -72,19 +72,19 @@ def record_preemption(so_far: PreemptionCascade, seen: MakesRoom) -> tuple[Preem
     sees=(MakesRoom,),
 )
 def preemption_chain_bounded_by_priority_levels(
-    cascade: PreemptionCascade, event: MakesRoom
+    so_far: PreemptionCascade, seen: MakesRoom
 ) -> Generator[str, None, PreemptionCascade]:
     """A chain of preemptions is no longer than the number of distinct preemptor priorities.
 
     In a chain, each preemptor replaces a victim of the previous preemption.
     """
-    cascade, depth = record_preemption(cascade, event)
-    if depth > len(cascade.priorities):
+    so_far, depth = record_preemption(so_far, seen)
+    if depth > len(so_far.priorities):
         yield (
-            f"{event.sentence()}: this is preemption {depth} in a chain, but the number of "
-            f"distinct preemptor priorities is only {len(cascade.priorities)}"
+            f"{seen.sentence()}: this is preemption {depth} in a chain, but the number of "
+            f"distinct preemptor priorities is only {len(so_far.priorities)}"
         )
-    return cascade
+    return so_far
 
 
 @ghost("kube", start=lambda plane: False, sees=(MakesRoom,))
@@ -243,7 +243,7 @@ def a_preemption_was_overtaken(
     unless=a_preemption_was_overtaken,
 )
 def preemption_does_not_repeat_endlessly(
-    victims: FrozenMap[str, frozenset[str]], event: MakesRoom
+    victims: FrozenMap[str, frozenset[str]], seen: MakesRoom
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
     """The scheduler does not keep preempting new victims for the same pod.
 
@@ -251,11 +251,11 @@ def preemption_does_not_repeat_endlessly(
     priority.
     """
     # One victim of each preemption is enough to count the repetitions.
-    pod_victims = victims.get(event.pod, frozenset()) | set(event.victims[:1])
+    pod_victims = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
     if len(pod_victims) >= LOOP_THRESHOLD:
         yield with_subject(
-            event.pod,
-            f"{event.sentence()}: preemption loop for pod {event.pod} (victims so far: "
+            seen.pod,
+            f"{seen.sentence()}: preemption loop for pod {seen.pod} (victims so far: "
             f"{', '.join(sorted(pod_victims))})",
         )
-    return victims.set(event.pod, pod_victims)
+    return victims.set(seen.pod, pod_victims)

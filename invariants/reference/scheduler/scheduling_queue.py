@@ -285,8 +285,8 @@ def scheduler_requeues_on_event_before_periodic_flush(
     action: Action,
     after: ControlPlane,
     unlabelled: frozenset[str],
-    was_misassumed: bool,
-    flush_only: frozenset[str] = frozenset(),
+    elsewhere: bool,
+    excused: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """An event that makes an unschedulable pod fit requeues it, without waiting for the periodic
     flush.
@@ -298,7 +298,7 @@ def scheduler_requeues_on_event_before_periodic_flush(
     if process is None or not process.memory.failed or not is_idle(before, SCHEDULER):
         return
     memory = process.memory
-    if memory.nominated or memory.config or memory.plugins or was_misassumed:
+    if memory.nominated or memory.config or memory.plugins or elsewhere:
         return
     if any(each.waits_for for each in memory.assumed.values()):
         return
@@ -306,7 +306,7 @@ def scheduler_requeues_on_event_before_periodic_flush(
     if before.objects("PriorityClass") or any(each.spec.priority for each in pods):
         return
     any_terminating = any(each.metadata.deletion_timestamp is not None for each in pods)
-    for key in sorted(memory.failed.keys() - flush_only):
+    for key in sorted(memory.failed.keys() - excused):
         pod = before.object("Pod", key)
         is_checked = pod is not None and needs_scheduling(pod) and not pod.spec.rest.get("volumes")
         is_checked = is_checked and not (any_terminating and pod.spec.topology_spread_constraints)

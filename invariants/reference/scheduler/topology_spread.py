@@ -225,26 +225,25 @@ def _overfull_domains(view: View) -> Iterator[list[Pod]]:
     by=("descheduler",),
 )
 def descheduler_evicts_from_fullest_domain(
-    is_due: bool, event: ReconcileBegan | Asked | ReconcileRan
+    is_due: bool, seen: ReconcileBegan | Asked | ReconcileRan
 ) -> Generator[str, None, bool]:
     """When maxSkew is exceeded, the descheduler evicts a controller-owned pod of the fullest
     domain.
     """
-    if event.process != "descheduler":
+    if seen.process != "descheduler":
         return is_due
-    if isinstance(event, ReconcileRan):
+    if isinstance(seen, ReconcileRan):
         if is_due:
-            yield f"{event.sentence()}, but evicts no pod, although maxSkew is exceeded"
+            yield f"{seen.sentence()}, but evicts no pod, although maxSkew is exceeded"
         return False
     managed = [
-        [key_of(pod) for pod in each if controller_of(pod)]
-        for each in _overfull_domains(event.view)
+        [key_of(pod) for pod in each if controller_of(pod)] for each in _overfull_domains(seen.view)
     ]
-    if isinstance(event, ReconcileBegan):
+    if isinstance(seen, ReconcileBegan):
         return bool(managed) and all(managed)
-    if isinstance(event.request, Evict) and not any(event.request.key in each for each in managed):
+    if isinstance(seen.request, Evict) and not any(seen.request.key in each for each in managed):
         yield (
-            f"{event.sentence()}, but that pod has no controller or is not in the fullest domain "
+            f"{seen.sentence()}, but that pod has no controller or is not in the fullest domain "
             "of a violated spread constraint"
         )
     return False
@@ -261,21 +260,21 @@ def descheduler_evicts_from_fullest_domain(
     unless=max_skew_exceeded_outside_scheduler,
 )
 def descheduler_does_not_evict_in_a_loop(
-    evicted: FrozenMap[str, frozenset[str]], event: Asked
+    evicted: FrozenMap[str, frozenset[str]], seen: Asked
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
     """The descheduler does not keep evicting pods from a node to which the scheduler returns
     them.
 
     Nothing promises this: the descheduler has no influence on where a replacement is scheduled.
     """
-    pod = event.view.get(Pod, getattr(event.request, "key", ""))
+    pod = seen.view.get(Pod, getattr(seen.request, "key", ""))
     if pod is None:
         return evicted
     node = pod.spec.node_name
     from_node = evicted.get(node, frozenset()) | {key_of(pod)}
     if len(from_node) >= LOOP_THRESHOLD:
         yield (
-            f"{event.sentence()}: eviction loop on node {node} (pods evicted so far: "
+            f"{seen.sentence()}: eviction loop on node {node} (pods evicted so far: "
             f"{', '.join(sorted(from_node))})"
         )
     return evicted.set(node, from_node)

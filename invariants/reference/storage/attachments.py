@@ -40,15 +40,15 @@ UnneededSince = FrozenMap[tuple[str, str], int]
     sees=(Asked,),
     by=(ATTACH_DETACH_CONTROLLER,),
 )
-def volume_attached_only_where_needed(nothing: None, event: Asked) -> Generator[str, None, None]:
+def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A volume is attached only to nodes whose pods need it, and a single-node volume to one only.
 
     It is not detached while a pod needs it, or while a ready node reports it in use.
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
         return
-    node, view, prefix = request.obj, event.view, event.sentence()
+    node, view, prefix = request.obj, seen.view, seen.sentence()
     cached = view.get(Node, node.metadata.name)
     if cached is None:
         return

@@ -51,18 +51,18 @@ from wavetank.model.interface import Action
     sees=(Asked,),
     by=(BINDER,),
 )
-def pvc_binds_smallest_matching_pv(nothing: None, event: Asked) -> Generator[str, None, None]:
+def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A claim is bound to the smallest volume that has its class, access modes and capacity.
 
     A volume is provisioned only if no existing one fits, and gets the reclaim policy of its class.
     """
-    request = event.request
+    request = seen.request
     if not isinstance(request, Create | Update) or not isinstance(request.obj, PersistentVolume):
         return
-    volume, view, prefix = request.obj, event.view, event.sentence()
-    claim = view.get(PersistentVolumeClaim, str(event.key))
+    volume, view, prefix = request.obj, seen.view, seen.sentence()
+    claim = view.get(PersistentVolumeClaim, str(seen.key))
     if claim is None or claim_uid_of(volume) != claim.metadata.uid:
-        yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {event.key}"
+        yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
         return
     storage = StorageObjects.of(view)
     cached = storage.volumes.get(volume.metadata.name)
@@ -75,14 +75,14 @@ def pvc_binds_smallest_matching_pv(nothing: None, event: Asked) -> Generator[str
     if not storage.satisfies(volume, evolve(claim, spec=evolve(claim.spec, rest=claim_fields))):
         yield (
             f"{prefix}, but its capacity, class, labels, access modes or volumeMode do not satisfy "
-            f"PersistentVolumeClaim {event.key}"
+            f"PersistentVolumeClaim {seen.key}"
         )
     if is_deleting(volume) or (requested_name or volume.metadata.name) != volume.metadata.name:
         yield f"{prefix}, but the volume is being deleted, or the claim names another"
     node = None
     if storage.waits_for_consumer(claim):
         node = view.get(Node, selected_node_of(view.list(Pod), claim))
-        yield from _find_topology_errors(event, volume, claim)
+        yield from _find_topology_errors(seen, volume, claim)
     better = storage.candidates(claim, node)
     if is_new:
         storage_class = storage.class_of(claim)
@@ -143,19 +143,19 @@ def _volume_match_rank(volume: PersistentVolume) -> tuple[int, int]:
 
 @history("kube", source=f"{PERSISTENT_VOLUME_DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
 def pv_deleted_only_if_unclaimed_with_delete_policy(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A volume is deleted only if its claim is gone and its reclaim policy is Delete."""
-    request = event.request
+    request = seen.request
     if not isinstance(request, Delete) or request.kind != PersistentVolume.kind:
         return
-    volume = event.view.get(PersistentVolume, request.key)
+    volume = seen.view.get(PersistentVolume, request.key)
     if volume is None:
         return
-    if has_claim(volume, event.view.list(PersistentVolumeClaim)):
-        yield f"{event.sentence()}, although its PersistentVolumeClaim still exists"
+    if has_claim(volume, seen.view.list(PersistentVolumeClaim)):
+        yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
-        yield f"{event.sentence()}, although its reclaim policy is not Delete"
+        yield f"{seen.sentence()}, although its reclaim policy is not Delete"
 
 
 @transition(

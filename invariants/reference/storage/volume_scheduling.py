@@ -41,17 +41,17 @@ _ALL_BOUND_REASON = "all are bound"
     "kube", source=f"{VOLUME_BINDER_SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,)
 )
 def scheduler_binds_pod_only_after_its_pvcs(
-    nothing: None, event: Asked
+    nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
     """A pod is bound only after its claims are.
 
     For each unbound claim, the scheduler reserves the smallest matching volume that the node can
     use, or else has one provisioned for that node.
     """
-    request, view = event.request, event.view
+    request, view = seen.request, seen.view
     if CLASS not in view.kinds or not isinstance(request, Bind | Update):
         return
-    pod, assumed = view.get(Pod, str(event.key)), event.memory.assumed.get(event.key)
+    pod, assumed = view.get(Pod, str(seen.key)), seen.memory.assumed.get(seen.key)
     if pod is None or not claim_keys(pod):
         return
     storage = StorageObjects.of(view)
@@ -60,30 +60,30 @@ def scheduler_binds_pod_only_after_its_pvcs(
         for key in claim_keys(pod):
             claim = storage.claims.get(key)
             if claim is None or claim.status.phase != "Bound" or not storage.volume_of(claim):
-                yield f"{event.sentence()}, although PersistentVolumeClaim {key} has no volume"
+                yield f"{seen.sentence()}, although PersistentVolumeClaim {key} has no volume"
             elif view.get(Node, request.node_name) is None:
-                yield f"{event.sentence()}, although that node is no longer in its cache"
+                yield f"{seen.sentence()}, although that node is no longer in its cache"
         return
     node, obj = assumed and view.get(Node, assumed.node_name), request.obj
     if not node or obj.kind not in (CLAIM, VOLUME) or assumed.uid != pod.metadata.uid:
         return
     claim = unbound.get(obj.metadata.uid if obj.kind == CLAIM else claim_reference(obj)[1])
     if claim is None:
-        yield f"{event.sentence()}, which does not serve an unbound claim of pod {event.key}"
+        yield f"{seen.sentence()}, which does not serve an unbound claim of pod {seen.key}"
         return
     sizes = {each.metadata.name: capacity_of(each) for each in storage.candidates(claim, node)}
-    others = (each for each, _ in SchedulingAttempt(view, event.memory, pod).placed)
+    others = (each for each, _ in SchedulingAttempt(view, seen.memory, pod).placed)
     is_sole_claim = len(unbound) == 1 and not any(unbound_claims(storage, each) for each in others)
     if obj.kind == VOLUME and obj.metadata.name not in sizes:
-        yield f"{event.sentence()}, but claim {key_of(claim)} cannot use it on {assumed.node_name}"
+        yield f"{seen.sentence()}, but claim {key_of(claim)} cannot use it on {assumed.node_name}"
     elif is_sole_claim and sizes and (obj.kind == CLAIM or capacity_of(obj) > min(sizes.values())):
         best = min(sizes, key=sizes.__getitem__)
-        yield f"{event.sentence()}, although PersistentVolume {best} is a better match"
+        yield f"{seen.sentence()}, although PersistentVolume {best} is a better match"
     elif (
         obj.kind == CLAIM
         and obj.metadata.annotations.get(SELECTED_NODE_ANNOTATION) != assumed.node_name
     ):
-        yield f"{event.sentence()}, but does not select node {assumed.node_name}"
+        yield f"{seen.sentence()}, but does not select node {assumed.node_name}"
 
 
 def _binding_wait_end_reason(attempt: SchedulingAttempt, now: int) -> str | None:
