@@ -125,3 +125,11 @@ def test_former_attributes_and_keywords_work_by_a_former_path():
     run = Run(layer=RAFT, config=RAFT.config(), checker=Checker.of(layer=RAFT, invariants=()))
     assert (run.layer, run.calm) == (RAFT, None)
     assert digest(run.world) == digest(run.state)
+
+
+def test_a_moved_submodule_is_imported_from_its_former_package():
+    from wavetank.drivers import step_cache
+    from wavetank.hunts import harm
+
+    assert step_cache.StepCache.__module__ == "wavetank.core.runs.step_cache"
+    assert harm.__doc__ == sys.modules["wavetank.search.hunts.impact_search"].__doc__

@@ -57,7 +57,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
     """
     if name == "__all__" and (former := _former_members(module)):
         return [*(each for each in vars(sys.modules[module]) if not each.startswith("_")), *former]
-    if not name.startswith("__"):
+    if not name.startswith("__") and not _is_submodule(module, name):
         for old in (f"{module}:{name}", f"{module}.{name}"):
             if new := aliases().get(old):
                 place, _, attribute = new.partition(":")
@@ -70,6 +70,13 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
             warn_deprecated(f"{module}:{name}", f"{module}:{present}", callers)
             return vars(sys.modules[module])[present]
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+def _is_submodule(package: str, name: str) -> bool:
+    """Return whether ``from package import name`` finds a file, and so needs no alias table."""
+    folders = getattr(sys.modules.get(package), "__dict__", {}).get("__path__", ())[:1]
+    files = (f"{name}.py", f"{name}/__init__.py")
+    return any(Path(folder, file).is_file() for folder in folders for file in files)
 
 
 def _former_members(module: str) -> list[str]:

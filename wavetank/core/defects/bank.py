@@ -138,7 +138,9 @@ def _cached_function_names(module: ModuleType, _size: int) -> tuple[str, ...]:
     """Return the names of a module's cached functions. ``_size`` invalidates this as it grows."""
     items = vars(module).items()
     return tuple(
-        n for n, value in items if not isinstance(value, type) and hasattr(value, "cache_clear")
+        n
+        for n, value in items
+        if not isinstance(value, type | ModuleType) and hasattr(value, "cache_clear")
     )
 
 
