@@ -7,6 +7,7 @@ the one that an earlier spec asked for. The exemptions of model controllers appl
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
 from typing import Any
@@ -26,6 +27,7 @@ from wavetank.invariants.served.final_state import (
     entry_distance,
     pair_by_distance,
 )
+from wavetank.invariants.statements import symptom_of
 from wavetank.model.api.quantity import parse_quantity
 
 _IMMUTABLE_FIELDS = ("volumeClaimTemplates", "serviceName", "podManagementPolicy")
@@ -35,6 +37,12 @@ _IMMUTABLE_FIELDS = ("volumeClaimTemplates", "serviceName", "podManagementPolicy
 def kind_of_entry(name: str) -> str:
     """Return the kind in the name of an entry."""
     return name.partition(" ")[0]
+
+
+def differing_places(one: StateEntries, other: StateEntries) -> set[tuple[str, str]]:
+    """Return the kind and the path of each difference. A missing object has the path ""."""
+    symptoms = filter(None, map(symptom_of, describe_final_differences(one, other)))
+    return {(each.kind, "".join(each.fields)) for each in symptoms}
 
 
 def fresh_start_expectation(
@@ -74,15 +82,11 @@ def fresh_start_expectation(
         for name, content in found
         if is_exempt(name)
     ]
-    # An immutable object may record the first spec, provided that the edit shows somewhere else.
-    shows_elsewhere = not earlier or any(
-        describe_final_differences(_mutable_parts(fresh), _mutable_parts(earlier[0]))
-    )
     for (_, wanted), (name, content) in pairs:
         stale = _mask_all_but_stale_parts(
             _mask_immutable_fields(name, wanted, requested), versions_of(name), content
         )
-        if not count_differences(stale, content) or (shows_elsewhere and content.get("immutable")):
+        if not count_differences(stale, content) or content.get("immutable"):
             stale = ANY_VALUE
         required.append([name, _require_expansion(stale, wanted, content)])
     for name, content in extra:
@@ -94,11 +98,42 @@ def fresh_start_expectation(
     return required + [[name, ANY_VALUE] for name, _ in missing]
 
 
-def _mutable_parts(entries: StateEntries) -> StateEntries:
+def unexempted_expectation(
+    fresh: StateEntries, before: StateEntries, found: StateEntries
+) -> StateEntries | None:
+    """Return an expectation without exemptions, or None if the edits have had some effect.
+
+    A Job, an immutable field or a status may keep the first spec, provided that the edits show
+    somewhere else. If they show nowhere, they are ignored. ``before`` is the fresh start without
+    them. A PersistentVolumeClaim cannot shrink, so that is never required.
+    """
+    earlier, wanted = ({each[0]: each[1] for each in entries} for entries in (before, fresh))
+    if Counter(kind_of_entry(n) for n, _ in found) != Counter(kind_of_entry(n) for n, _ in before):
+        return None
+    for name, content in found:
+        has_called_mock = name == MOCK_STATE_ENTRY and content != earlier.get(name)
+        if has_called_mock or _larger_claims(content, wanted.get(name)):
+            return None
+    applied = differing_places(fresh, before) - differing_places(fresh, found)
+    if not all(path.startswith("status") for _, path in applied):
+        return None
+    # A status that follows the spec does not excuse a stale object, but only the rest of itself.
+    compared = [e for e in (without_status(fresh) if applied else fresh) if e[1] != OPTIONAL_VALUE]
+    pairs, missing, extra = pair_by_distance(compared, found, entry_distance)
+    required = [
+        [name, _mask_all_but_stale_parts(value, [e for n, e in before if n == name], content)]
+        for (_, value), (name, content) in pairs
+    ]
+    required += ([name, ANY_VALUE] for name, _ in extra)
+    is_renamed = any(name not in earlier for name, _ in extra)
+    return required + [[name, ANY_VALUE] for name, _ in missing if not is_renamed]
+
+
+def without_status(entries: StateEntries) -> StateEntries:
+    """Return an expectation that any status meets."""
     return [
-        [name, {**content, "status": None}]
+        [name, {**content, "status": OPTIONAL_VALUE} if isinstance(content, dict) else content]
         for name, content in entries
-        if isinstance(content, dict) and not content.get("immutable")
     ]
 
 
@@ -111,15 +146,18 @@ def _claim_sizes(content: Any) -> dict[str, str]:
     }
 
 
-def _require_expansion(required: Any, fresh: Any, found: Any) -> Any:
-    """Add to what is ``required`` of an object that its claims have grown. They cannot shrink."""
-    sizes = _claim_sizes(found)
-    larger = {
+def _larger_claims(content: Any, other: Any) -> dict[str, str]:
+    sizes = _claim_sizes(other)
+    return {
         key: size
-        for key, size in _claim_sizes(fresh).items()
+        for key, size in _claim_sizes(content).items()
         if key in sizes and parse_quantity(size) > parse_quantity(sizes[key])
     }
-    if not larger:
+
+
+def _require_expansion(required: Any, fresh: Any, found: Any) -> Any:
+    """Add to what is ``required`` of an object that its claims have grown. They cannot shrink."""
+    if not (larger := _larger_claims(fresh, found)):
         return required
     anything = {OTHER_KEYS_ALLOWED: OPTIONAL_VALUE}
     content: dict[str, Any] = required if isinstance(required, dict) else anything

@@ -392,6 +392,7 @@ def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = N
         return 1
     if not rerun.is_decided:
         why = explain_missing_responses([*rerun.outcome.cluster.refused])
+        why = why or rerun.outcome.cluster.why_uncompared
         print_result(f"{path}: undecided: {why or 'the operator did not finish'}")
         return 3
     print_result(f"{path}: {trace.invariant} holds now")

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve
+from attrs import asdict, evolve
 
 from wavetank.cli.acceptance import known_findings_of, write_accepted
 from wavetank.cli.terminal import print_line
@@ -63,7 +63,10 @@ class FindingReport:
         return evolve(result, is_rbac_strict=options.strict_rbac, skipped=skipped)
 
     def print_summary(self, result: OperatorHuntResult) -> None:
-        """Print the accepted findings, the unused entries, and the verdict of each resource."""
+        """Print undecided edits, accepted findings, unused entries and each resource's verdict."""
+        for edit in result.undecided_edits:
+            print_line(f"not applied, perhaps on purpose: {edit.description}", style="bold")
+            print_ids([edit.id])
         for each in result.accepted:
             print_line(f"accepted: {each.id}{f' ({each.reason})' if each.reason else ''}")
         for name in self._unused(result):
@@ -73,7 +76,7 @@ class FindingReport:
             print_line("resources:")
             for name, verdict, reason in verdicts:
                 print_line(f"  {name}: {verdict}{f': {reason}' if reason else ''}")
-        if result.found is not None:
+        if result.found is not None or result.undecided_edits:
             print_line("to accept a finding, pass --accept ID, or --write-accepted for all")
 
     def to_json(self, result: OperatorHuntResult) -> dict[str, Any]:
@@ -81,6 +84,7 @@ class FindingReport:
         keys = ("name", "verdict", "reason")
         return {
             "accepted": [{"id": each.id, "reason": each.reason} for each in result.accepted],
+            "undecided_edits": [asdict(each) for each in result.undecided_edits],
             "unused_acceptances": self._unused(result),
             "resources": [dict(zip(keys, each, strict=True)) for each in self._verdicts(result)],
         }
@@ -92,14 +96,18 @@ class FindingReport:
         """Return each resource's name, its verdict and the reason."""
         violated = {name for each in result.counterexamples for name in each.samples}
         accepted = {name for each in result.accepted for name in each.samples}
-        is_open = self.is_open or result.interrupted or evolve(result, skipped=()).is_open
+        undecided = {each.sample for each in result.undecided_edits}
+        is_open = self.is_open or result.interrupted
+        is_open |= evolve(result, skipped=(), undecided_edits=()).is_open
         is_open |= len(result.counterexamples) >= (self._options.findings or inf)
         is_open |= not result.is_complete
 
         def verdict(name: str) -> str:
             if name in violated:
                 return "violated"
-            return "undecided" if is_open else "accepted" if name in accepted else "held"
+            if is_open or name in undecided:
+                return "undecided"
+            return "accepted" if name in accepted else "held"
 
         return [
             *((name, verdict(name), "") for name in result.samples),

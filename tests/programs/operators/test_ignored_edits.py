@@ -23,7 +23,7 @@ from wavetank.invariants.served.final_state import (
     describe_final_differences,
     redact_secrets,
 )
-from wavetank.invariants.served.fresh_start import fresh_start_expectation
+from wavetank.invariants.served.fresh_start import fresh_start_expectation, unexempted_expectation
 from wavetank.model.api.object_codec import decode_object
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
@@ -165,8 +165,9 @@ def test_a_switch_is_turned_off_again_even_if_many_fields_come_first(ignores_eve
 
 
 def is_stale(fresh, earlier, found):
-    required = fresh_start_expectation(fresh, [earlier], found)
-    return any(describe_final_differences(required, found))
+    usual = fresh_start_expectation(fresh, [earlier], found)
+    strict = unexempted_expectation(fresh, earlier, found) or usual
+    return any(any(describe_final_differences(each, found)) for each in (usual, strict))
 
 
 @pytest.mark.parametrize(("size", "must_follow"), [("10Gi", True), ("900Mi", False)])
@@ -191,11 +192,11 @@ def test_an_immutable_object_may_stay_only_if_the_edit_shows_elsewhere():
 
 
 @pytest.mark.slow
-def test_a_refusal_in_any_words_is_listed_and_hides_no_other_field(tmp_path):
+def test_a_response_in_the_status_is_quoted_and_hides_no_other_field(tmp_path):
     hunt = storefront_hunt(tmp_path, refuses=["port"], ignores=["size"])
     assert not hunt.screening.is_usable(find_scenario(hunt, "spec.port"), is_scenario=True)
     (reason,) = hunt.screening.untested.values()
-    assert reason == "the operator refuses it in the status (status.note: keeping the first value)"
+    assert reason.endswith("responds in the status (status.note: keeping the first value)")
     assert ignored_in(hunt, find_scenario(hunt, "spec.size")) == ["spec.size"]
 
 
@@ -213,13 +214,14 @@ def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path)
     hunt = storefront_hunt(tmp_path, keeps_history=True)
     for words in ("spec.size", "spec.timeout", "spec.podAnnotations", "spec.comment"):
         assert ignored_in(hunt, find_scenario(hunt, words)) == []
-    assert not hunt.screening.is_usable(find_scenario(hunt, "spec.halted"), is_scenario=True)
+    assert not hunt.screening.is_usable(find_scenario(hunt, "spec.paused"), is_scenario=True)
     result = hunt.go(Budget(seconds=0), 0)
     fields = json.loads(json.dumps(asdict(result.coverage)))["untested_fields"]
     reasons = {each["field"]: each["reason"] for each in fields}
     assert reasons.keys().isdisjoint(("spec.size", "spec.timeout", "spec.podAnnotations"))
     assert (reasons["spec.region"], reasons["spec.comment"]) == (IMMUTABLE, NO_EFFECT)
-    assert reasons["spec.halted"].endswith("the operator creates nothing")
+    assert reasons["spec.paused"].startswith("the operator stops reconciling")
+    assert not result.undecided_edits
     assert reasons["spec.resources.limits"] == NOT_REACHED
     assert f"  spec.region of Site default/home: {IMMUTABLE}" in result.coverage.lines()
     assert_documented("\n".join(result.coverage.lines()))

@@ -56,16 +56,25 @@ class FindingId(NamedTuple):
 
     @property
     def as_edit(self) -> FindingId:
-        """The id with an edit for a removal. An ignored field explains its ignored removal."""
-        return self._replace(operation=re.sub("^remove:", "edit:", self.operation))
+        """The id for any edit of the field, which also explains an ignored removal or decrease."""
+        return self._replace(operation=re.sub("^(remove|decrease):", "edit:", self.operation))
 
 
-def ignored_edit_id(invariant: str, symptom: Symptom, edit: UserOperation, stale: str) -> FindingId:
-    """Return the id of an ignored edit, which leaves an object of the kind ``stale`` as it was."""
-    (path,) = symptom.fields
-    values = patched_values(json.loads(edit.body or "{}")).values()
-    verb = "remove" if all(each is None for each in values) else "edit"
-    return FindingId(invariant, symptom.kind, f"{verb}:{path}", f"stale-{stale}")
+def edit_verb(edit: UserOperation, operations: Sequence[UserOperation]) -> str:
+    """Return ``remove``, ``decrease`` or ``edit`` for one of a run's ``operations``."""
+    previous: dict[str, Any] = {}
+    for each in operations[: max(n for n, each in enumerate(operations) if each == edit)]:
+        if target_of(each) == target_of(edit):
+            previous |= patched_values(json.loads(each.body or "{}"))
+
+    def verb(old: Any, new: Any) -> str:
+        is_shorter = isinstance(old, list) and isinstance(new, list) and len(new) < len(old)
+        is_smaller = {type(old), type(new)} <= {int, float} and new < old
+        return "remove" if new is None or is_shorter else "decrease" if is_smaller else "edit"
+
+    values = patched_values(json.loads(edit.body or "{}"))
+    verbs = {verb(previous.get(path), value) for path, value in values.items()}
+    return verbs.pop() if len(verbs) == 1 else "edit"
 
 
 def fault_kind(faults: Collection[InjectedFault]) -> str:

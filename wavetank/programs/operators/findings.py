@@ -20,18 +20,23 @@ from wavetank.programs.operators.finding_ids import (
     SURPLUS_RANK,
     FindingId,
     RunObjects,
+    edit_verb,
     fault_kind,
-    ignored_edit_id,
     operation_under_fault,
     resource_kind,
     subject_of,
     symptom_rank,
+    target_of,
 )
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import WAIT_METHOD
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
-from wavetank.programs.operators.results import AcceptedFinding, OperatorCounterexample
+from wavetank.programs.operators.results import (
+    AcceptedFinding,
+    OperatorCounterexample,
+    UndecidedEdit,
+)
 from wavetank.programs.operators.user_operations import Operations, UserOperation
 from wavetank.search.causes import Cause
 
@@ -166,7 +171,10 @@ class FindingLedger:
             names = [name]
             if symptom.problem == "ignored":
                 kinds = self._oracle.stale_kinds(plan, symptom.kind, symptom.fields[0]) or (ANY,)
-                names = [ignored_edit_id(cause.invariant, symptom, trigger, e) for e in kinds]
+                edit = f"{edit_verb(trigger, plan.operations)}:{symptom.fields[0]}"
+                names = [
+                    FindingId(cause.invariant, symptom.kind, edit, f"stale-{e}") for e in kinds
+                ]
             for name in names:
                 alike = effects[cause.invariant]
                 found[name] = Sighting(
@@ -240,6 +248,16 @@ class FindingLedger:
         self._seen[sighting.id] = sighting
         self._new.append(_NewFinding(counterexample, [sighting]))
 
+    def settle_edits(self, edits: dict[FindingId, UndecidedEdit]) -> Iterator[UndecidedEdit]:
+        """Record the undecided edits that are accepted, and yield the others."""
+        for name, edit in edits.items():
+            text = next(filter(self.known.acceptance_of, map(str, (name, name.as_edit))), edit.id)
+            if (entry := self.known.acceptance_of(text)) or self._accepts_all:
+                reason = entry.reason if entry else edit.description
+                self.accepted[text] = AcceptedFinding(text, reason, (edit.sample,), entry is None)
+            else:
+                yield edit
+
     def _accept(self, sighting: Sighting, name: str, reason: str, *, is_new: bool) -> None:
         if name == str(sighting.id):
             self._seen[sighting.id] = sighting
@@ -253,6 +271,24 @@ class FindingLedger:
             each.sightings = [one for one in each.sightings if one is not provisional]
         if (accepted := self.accepted.get(str(provisional.id))) and accepted.is_new:
             del self.accepted[accepted.id]
+
+
+def undecided_edits(
+    oracle: FinalStateOracle, scenarios: Collection[Operations]
+) -> dict[FindingId, UndecidedEdit]:
+    """Return the edits of the scenarios that are not applied, but perhaps on purpose."""
+    found: dict[FindingId, UndecidedEdit] = {}
+    for operations in scenarios:
+        response = oracle.undecided_edit(operations)
+        if response is None or response == oracle.undecided_edit(operations[:-1]):
+            continue
+        edit = next(each for each in reversed(operations) if each.method == "PATCH")
+        sample, verb = target_of(edit), edit_verb(edit, operations)
+        trigger = f"{verb}:{','.join(edit.edited_fields)}"
+        name = FindingId(UP_TO_DATE_INVARIANT, resource_kind([sample]), trigger, response.kind)
+        description = f"after a user {edit.words}, {response.description}"
+        found.setdefault(name, UndecidedEdit(str(name), sample, description))
+    return {key: e for key, e in found.items() if key == key.as_edit or key.as_edit not in found}
 
 
 def _leading_causes(effects: dict[str, frozenset[Cause]]) -> Iterator[Cause]:

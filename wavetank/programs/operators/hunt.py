@@ -21,7 +21,7 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
 from wavetank.programs.operators.field_coverage import untested_fields
-from wavetank.programs.operators.findings import FindingLedger
+from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.permissions import MissingRule
@@ -204,6 +204,8 @@ class OperatorHunt:
             )
             loop.run(TriageStrategy(self, strategy, self.ledger, findings), on_progress)
             found = self.ledger.counterexamples
+        edits = undecided_edits(self.oracle, self._order.operations)
+        open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         return OperatorHuntResult(
             found[0] if found else None,
             self.runs,
@@ -225,6 +227,7 @@ class OperatorHunt:
             accepted=tuple(self.ledger.accepted.values()) if self.ledger else (),
             samples=tuple(map(object_name, self._samples.usable)),
             skipped=tuple(self._samples.skipped),
+            undecided_edits=open_edits,
         )
 
     def _systematic_runs(self) -> list[Operations]:

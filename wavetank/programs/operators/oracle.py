@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from fnmatch import fnmatchcase
-from itertools import islice
+from itertools import dropwhile, islice
 from typing import Any
 
 from attrs import define, evolve, field
@@ -26,7 +26,12 @@ from wavetank.invariants.served.final_state import (
     widen_status_expectation,
     without_details,
 )
-from wavetank.invariants.served.fresh_start import fresh_start_expectation, kind_of_entry
+from wavetank.invariants.served.fresh_start import (
+    fresh_start_expectation,
+    kind_of_entry,
+    unexempted_expectation,
+    without_status,
+)
 from wavetank.invariants.served.operators import VOLUME_KINDS
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_text import to_canonical_json
@@ -34,19 +39,13 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT, OperatorCluster
 from wavetank.programs.operators.edit_effects import (
     IgnoredEdits,
-    StatusReader,
-    creates_nothing,
-    echoed_values,
-    gives_reason,
     ignored_edits,
     is_finished_task,
-    is_in_progress,
-    new_statements,
     requested_values,
-    sets_only_switches,
-    undoing_edits,
+    switches_off,
 )
 from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.lifecycle import WAIT_METHOD
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
 from wavetank.programs.operators.simulation import OPERATION_INTERVAL_S
@@ -55,6 +54,8 @@ from wavetank.programs.operators.status import (
     is_ready,
     unhealthy_status_signals,
 )
+from wavetank.programs.operators.status_statements import declares_failure, new_statements
+from wavetank.programs.operators.unapplied_edits import EditedRun, UnappliedEdit
 from wavetank.programs.operators.user_operations import UserOperation, direct_creation_operations
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, InjectedFault
 
@@ -77,13 +78,15 @@ PlanRunner = Callable[[OperatorPlan, Any], OperatorRun]
 class _ReferenceRun:
     """A fault-free run, the expectation so far, and the remaining steps that widen it.
 
-    ``controls`` are the runs that tell a refusal from a record of the edit, by their operations.
+    - ``controls``: the runs that show whether an edit is refused or pauses, by their operations.
+    - ``unapplied``: the operator's response, if it has neither applied nor ignored the edits.
     """
 
     outcome: OperatorRun
     expected: StateEntries
     wider: Iterator[StateEntries]
     controls: dict[tuple[UserOperation, ...], OperatorCluster] = field(factory=dict)
+    unapplied: UnappliedEdit | None = None
 
 
 class FinalStateOracle:
@@ -201,32 +204,55 @@ class FinalStateOracle:
         cluster.why_uncompared = self._why_incomparable(plan, outcome, other)
         if cluster.why_uncompared:
             return ""
-        complaints, reference = self.complaints(other), self._references[fresh.operations]
+        complaints, reference = (
+            self._fresh_complaints(plan, other),
+            self._references[fresh.operations],
+        )
         found = cluster.final_state({name for name, _ in reference.expected}, is_detailed=True)
-        earlier = [self._expected(each) for each in self._earlier_plans(plan)]
         cluster.is_compared = True
         while True:
             expected = reference.expected
             if complaints:  # it may have stopped halfway
                 absent = (n for n, _ in found if not any(fnmatchcase(n, e) for e, _ in expected))
-                expected = [*_without_status(expected), *([n, OPTIONAL_VALUE] for n in absent)]
-            required = fresh_start_expectation(
-                expected, earlier, found, requested=requested_values(edits)
-            )
+                expected = [*without_status(expected), *([n, OPTIONAL_VALUE] for n in absent)]
+            required = self._required(plan, expected, found)
             if not any(describe_final_differences(required, found)):
                 cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
                 return ""
             if (wider := next(reference.wider, None)) is None:
                 break
             reference.expected = wider
-        cluster.why_uncompared = self.refusal(plan, outcome)
-        if cluster.why_uncompared:
+        if unapplied := self._edited_run(plan, outcome).response():
+            self._references[plan.operations].unapplied = unapplied
+            cluster.why_uncompared = unapplied.description
             return ""
-        starts = [*earlier, self._expected(fresh)]
+        starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
         ignored = ignored_edits(edits, starts, required, found, cluster)
         cluster.ignored_fields = tuple(ignored)
         self._ignored.setdefault(plan.operations, {}).update(ignored)
         return to_canonical_json(redact_secrets(required, found))
+
+    def _required(
+        self, plan: OperatorPlan, expected: StateEntries, found: StateEntries
+    ) -> StateEntries:
+        """Return those parts of what a fresh start ends with that the plan's edits ask for."""
+        earlier = [*map(self._expected, self._earlier_plans(plan))]
+        requested = requested_values(self._accepted_edits(plan))
+        required = fresh_start_expectation(expected, earlier, found, requested=requested)
+        # After a deletion, retained objects differ from a fresh start for another reason.
+        is_only_edited = _ends_with_edits(plan)
+        if earlier and is_only_edited and not any(describe_final_differences(required, found)):
+            return unexempted_expectation(expected, earlier[0], found) or required
+        return required
+
+    def _fresh_complaints(self, plan: OperatorPlan, fresh: OperatorRun) -> list[str]:
+        """Return the signs of an invalid spec. What is switched off need not be ready."""
+        complaints, edits = self.complaints(fresh), self._accepted_edits(plan)
+        if complaints and edits and all(map(switches_off, edits)):
+            before = self.fault_free(next(self._earlier_plans(plan)))
+            has_failed = declares_failure(new_statements(fresh.cluster, [before.cluster]))
+            return complaints if has_failed or self.complaints(before) else []
+        return complaints
 
     def _why_incomparable(
         self, plan: OperatorPlan, outcome: OperatorRun, fresh: OperatorRun
@@ -238,43 +264,35 @@ class FinalStateOracle:
         if cluster.is_wrong or cluster.is_cut_short:
             failures.append("the operator keeps failing")
         if not edits or self.complaints(outcome):
-            failures += self.complaints(fresh)
+            failures += self._fresh_complaints(plan, fresh)
         if failures:
             return _FRESH_START.format(failures[0])
-        if is_finished_task(cluster, edits):
-            return "the resource is a task that has ended"
-        if edits:
-            before = self.fault_free(next(self._earlier_plans(plan))).cluster
-            if creates_nothing(cluster, before) and (
-                any(map(sets_only_switches, edits)) or new_statements(outcome.cluster, [before])
-            ):
-                return _FRESH_START.format("the operator creates nothing")
-        return ""
+        needs_no_children = not _ends_with_edits(plan) and is_finished_task(cluster, edits)
+        return "the resource is a task that has ended" if needs_no_children else ""
 
     def refusal(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
-        """Return how the operator has refused an edit in the status, or "".
+        """Return how the operator has refused an edit in the status, or ""."""
+        refusal = self._edited_run(plan, outcome).refusal()
+        return refusal.description if refusal else ""
 
-        A refusal gives a reason that no fresh start gives at any time, with the old spec or the
-        new. It only records the edit if it stays when that is undone, or if it also follows the
-        same edit where the objects are right.
-        """
-        starts = [self.fault_free(each).cluster for each in self._earlier_plans(plan)]
-        cluster, edits, fresh = outcome.cluster, self._accepted_edits(plan), self.fresh_plan(plan)
-        if not starts or (is_in_progress(cluster, edits) and not is_in_progress(starts[0], edits)):
-            return ""
-        undo = tuple(undoing_edits(edits, cluster, starts[0]))
-        reader = StatusReader(echoed_values([*edits, *undo]))
-        said = reader.new(cluster, [*starts, self.fault_free(fresh).cluster])
-        if gives_reason(said):
-            said = reader.withdrawn(said, self._control(plan, *plan.operations, *undo), starts[0])
-        if gives_reason(said):
-            redone = self._control(plan, *fresh.operations, *undo, *edits)
-            is_right = not self._is_stale(plan, redone.final_state(is_detailed=True))
-            if is_right and self._is_stale(plan, cluster.final_state(is_detailed=True)):
-                records = reader.final(redone)
-                said = {each: text for each, text in said.items() if each not in records}
-        quotes = cluster.failures.quote(", ".join(f"{e[1]}: {text}" for e, text in said.items()))
-        return f"the operator refuses it in the status ({quotes})" if gives_reason(said) else ""
+    def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
+        """Return the response to a run's edits, if it may or may not be a bug. Nothing is run."""
+        reference = self._references.get(operations)
+        unapplied = reference.unapplied if reference else None
+        return unapplied if unapplied and not unapplied.is_declared else None
+
+    def _edited_run(self, plan: OperatorPlan, outcome: OperatorRun) -> EditedRun:
+        fresh = self.fresh_plan(plan)
+        return EditedRun(
+            plan.operations,
+            self._accepted_edits(plan),
+            outcome.cluster,
+            [self.fault_free(each).cluster for each in self._earlier_plans(plan)],
+            self.fault_free(fresh).cluster,
+            fresh.operations,
+            lambda operations: self._control(plan, *operations),
+            lambda cluster: self._is_stale(plan, cluster.final_state(is_detailed=True)),
+        )
 
     def _control(self, plan: OperatorPlan, *operations: UserOperation) -> OperatorCluster:
         controls = self._references[plan.operations].controls
@@ -300,13 +318,8 @@ class FinalStateOracle:
         """Return whether objects have a value that the plan's edits replace."""
         self.fault_free(fresh := self.fresh_plan(plan))
         # The status follows the spec even where the objects do not.
-        required = fresh_start_expectation(
-            _without_status(self._references[fresh.operations].expected),
-            [self._expected(each) for each in self._earlier_plans(plan)],
-            found,
-            requested=requested_values(self._accepted_edits(plan)),
-        )
-        return any(describe_final_differences(required, found))
+        expected = without_status(self._references[fresh.operations].expected)
+        return any(describe_final_differences(self._required(plan, expected, found), found))
 
     def _accepted_edits(self, plan: OperatorPlan) -> list[UserOperation]:
         rejected = self.fault_free(plan).cluster.rejected
@@ -333,7 +346,7 @@ class FinalStateOracle:
         # The status of a resource that never works is from some moment of its start.
         is_unfinished = bool(self.doubts(baseline) or (self.first and self.complaints(self.first)))
         while True:
-            expected = _without_status(reference.expected) if is_unfinished else reference.expected
+            expected = without_status(reference.expected) if is_unfinished else reference.expected
             expected = without_details(expected)
             is_met = not any(describe_final_differences(expected, found))
             if is_met or (wider := next(reference.wider, None)) is None:
@@ -385,6 +398,12 @@ class FinalStateOracle:
                 yield others + jobs
 
 
+def _ends_with_edits(plan: OperatorPlan) -> bool:
+    """Return whether a plan has an edit, and no other request after the first."""
+    since = [*dropwhile(lambda each: each.method != "PATCH", plan.operations)]
+    return bool(since) and all(each.method in ("PATCH", WAIT_METHOD) for each in since)
+
+
 def _with_optional_leftovers(expected: StateEntries, unseen: StateEntries) -> StateEntries:
     """Do not require the retained data of a resource that may go before the operator sees it."""
 
@@ -400,10 +419,3 @@ def _has_unreachable_dependency(outcome: OperatorRun) -> bool:
     return outcome.cluster.is_blocked or (
         not outcome.faults and outcome.cluster.failures.is_unreachable
     )
-
-
-def _without_status(entries: StateEntries) -> StateEntries:
-    return [
-        [name, {**content, "status": OPTIONAL_VALUE} if isinstance(content, dict) else content]
-        for name, content in entries
-    ]

@@ -61,6 +61,8 @@ class RunRecords:
     - ``crash_points``: those writes as faults know them, by request and occurrence.
     - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
       kopf's bookkeeping, or None.
+    - ``operations_before_child_write``: how many user operations precede its last write to an
+      object that it has created.
     - ``failures``: its rejected requests and the errors in its log.
     - ``rejected``: the user operations that the API server rejected, with its status and message.
     - ``errors``: the exceptions that it logged.
@@ -90,6 +92,7 @@ class RunRecords:
         self.writes: list[float] = []
         self.crash_points: list[tuple[str, int]] = []
         self.last_effect: float | None = None
+        self.operations_before_child_write = 0
         self.errors: list[str] = []
         self.last_exception: Symptom | None = None
         self.refused: dict[str, float] = {}
@@ -168,6 +171,8 @@ class RunRecords:
                     is_progress = self._is_new_status(event.obj)
                 elif event.uid not in self.made and not event.obj.metadata.generate_name:
                     self.changed.add(object_name(event.obj))
+            if is_effect and not is_heartbeat and event.uid in self.made:
+                self.operations_before_child_write = self._operations
             if is_progress:
                 self.failures.note_change()
             if is_effect and (self._operations or self._starts_with_resource):

@@ -11,6 +11,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.model.interface import Action
+from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
@@ -52,7 +53,10 @@ def replay_with_operator(
         return runner.run(config, each.operations, FaultSchedule(each.seed, each.faults))
 
     outcome = run(plan, trace.config)
-    is_decided = FinalStateOracle(run, trace.config).judge(plan, outcome)
+    oracle = FinalStateOracle(run, trace.config)
+    is_decided = oracle.judge(plan, outcome)
+    if trace.invariant == UP_TO_DATE_INVARIANT and oracle.undecided_edit(plan.operations):
+        is_decided = False
     before, now = (
         _operator_requests(trace.actions),
         _operator_requests(outcome.cluster.session.run.actions),

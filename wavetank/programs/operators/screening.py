@@ -10,7 +10,6 @@ from itertools import islice
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
-from wavetank.programs.operators.edit_effects import new_statements
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.oracle import FinalStateOracle
@@ -21,6 +20,7 @@ from wavetank.programs.operators.request_text import (
     format_names,
     needs_command,
 )
+from wavetank.programs.operators.status_statements import new_statements
 from wavetank.programs.operators.summary import OperatorHuntCoverage
 from wavetank.programs.operators.user_operations import (
     GeneratedUser,
@@ -222,7 +222,7 @@ class UserOperationScreening:
         if not (trouble(whole) or _is_unsettled(whole) or self.oracle.doubts(whole)):
             return ""
         own, start = self.oracle.fault_free(plan), self.oracle.first
-        if not own.cluster.failures.is_insisting and (refusal := self.oracle.refusal(plan, own)):
+        if refusal := self.oracle.refusal(plan, own):
             return refusal
         fresh = self.oracle.fault_free(self.oracle.fresh_plan(plan))
         if trouble(whole) and not (start and trouble(start)) and (why := trouble(fresh)):

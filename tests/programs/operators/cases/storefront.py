@@ -61,7 +61,7 @@ def start(ignores=(), refuses=(), status="{'phase': 'Ready'}", keeps_history=Fal
     def reconcile(site):
         spec = site["spec"]
         original = originals.setdefault(site["metadata"]["uid"], spec)
-        if spec.get("halted"):
+        if spec.get("paused"):
             return
         kept = (*ignores, *refuses)
         used = {key: value for key, value in spec.items() if key not in kept}

@@ -28,7 +28,7 @@ spec:
                 timeout: {type: integer}
                 motd: {type: string}
                 comment: {type: string}
-                halted: {type: boolean}
+                paused: {type: boolean}
                 suspend: {type: boolean}
                 region:
                   type: string

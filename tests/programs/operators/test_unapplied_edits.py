@@ -1,0 +1,188 @@
+"""An edit that is not applied passes only if behaviour and an API convention both excuse it."""
+
+import json
+from textwrap import dedent, indent
+
+import pytest
+import yaml
+
+from tests.docs.output import assert_documented
+from tests.programs.operators.support import CASES, case_config, find_scenario
+from tests.programs.operators.test_accepted_findings import hunt as hunt
+from tests.programs.operators.test_accepted_findings import write_operator
+from wavetank.checks.known_findings import KnownFindings
+from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
+from wavetank.programs.operators.findings import FindingLedger, undecided_edits
+from wavetank.programs.operators.hunt import OperatorHunt, replay_with_operator
+from wavetank.programs.operators.program import OperatorProgram
+
+pytestmark = pytest.mark.slow
+
+PREFIX = f"operator/{UP_TO_DATE_INVARIANT}/Site/"
+HELPERS = """
+from tiny import path_of
+spec = site["spec"]
+old = request("GET", under(site, "/api/v1", "configmaps") + "/home", allow=(404,))
+
+def apply():
+    ensure(site, "/api/v1", "configmaps", data={"size": str(spec["size"])})
+
+def report(**status):
+    request("PATCH", path_of(site) + "/status", {"status": status})
+
+def ready(is_ready, reason, message=""):
+    ready = {"type": "Ready", "status": str(is_ready), "reason": reason, "message": message}
+    report(conditions=[ready])
+
+def start_job(name="home"):
+    container = {"name": "a", "image": spec["image"], "args": [str(spec["size"])]}
+    job = child(site, spec={"template": {"spec": {"restartPolicy": "Never"}}})
+    job["spec"]["template"]["spec"]["containers"], job["metadata"]["name"] = [container], name
+    request("POST", under(site, "/apis/batch/v1", "jobs"), job, allow=(409,))
+
+def expose():
+    rules = [{"host": f"host{spec['size']}"}]
+    ensure(site, "/apis/networking.k8s.io/v1", "ingresses", spec={"rules": rules})
+"""
+HOLDS_BACK = """
+if old and spec["size"] %s int(old["data"]["size"]):
+    return ready(False, %r, %r)
+apply()
+ready(True, "Applied")
+"""
+
+
+def reconcile_body(source):
+    return indent(HELPERS + dedent(source), " " * 8)
+
+
+def site_hunt(folder, source, **spec):
+    definition, site = yaml.safe_load_all((CASES / "site.yaml").read_text())
+    schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
+    types = {bool: "boolean", str: "string", int: "integer"}
+    schema["properties"] |= {key: {"type": types[type(value)]} for key, value in spec.items()}
+    site["spec"] |= spec
+    (folder / "site.yaml").write_text(yaml.safe_dump_all([definition, site]))
+    program = OperatorProgram(write_operator(folder, reconcile_body(source)))
+    return OperatorHunt(program, case_config(str(folder / "site.yaml")))
+
+
+def verdict(hunt, *words):
+    """``held``, ``listed`` as unchecked, or the end of the id of a finding or undecided edit."""
+    plan = find_scenario(hunt, *words)
+    if not hunt.screening.is_usable(plan, is_scenario=True):
+        ids = [*undecided_edits(hunt.oracle, [plan.operations])] or ["listed"]
+    else:
+        ledger = FindingLedger(KnownFindings("operator"), hunt.oracle, lambda: [plan.operations])
+        ids = [each.id for each in ledger.sightings(plan, hunt.judged(plan, ()))] or ["held"]
+    return " ".join(str(each).removeprefix(PREFIX) for each in ids)
+
+
+@pytest.mark.parametrize(
+    ("reason", "message", "expected"),
+    [
+        ("ImmutableField", "keeping the first value", "listed"),
+        ("Updating", "waiting for the rollout", "edit:spec.size/refused"),
+        ("Updating", "the cache is invalid and immutable", "edit:spec.size/refused"),
+        ("ReconcileError", "KeyError: replicas", "edit:spec.size/refused"),
+    ],
+)
+def test_a_response_in_the_status_passes_only_as_a_rejection(tmp_path, reason, message, expected):
+    assert verdict(site_hunt(tmp_path, HOLDS_BACK % ("!=", reason, message)), "size") == expected
+
+
+def test_a_rejection_that_was_there_before_the_edit_excuses_nothing(tmp_path):
+    hunt = site_hunt(tmp_path, "old or apply()\nready(True, 'NothingInvalid')")
+    assert verdict(hunt, "size") == "edit:spec.size/stale-ConfigMap"
+
+
+def test_undoing_an_applied_edit_can_be_refused(tmp_path):
+    hunt = site_hunt(tmp_path, HOLDS_BACK % ("<", "ScaleDownUnsupported", ""))
+    assert (verdict(hunt, "to 2"), verdict(hunt, "to 2", "to 1")) == ("held", "listed")
+
+
+def test_an_ignored_decrease_has_its_own_id(tmp_path):
+    source = "if not old or spec['size'] > int(old['data']['size']): apply()"
+    hunt = site_hunt(tmp_path, source, size=3)
+    assert verdict(hunt, "to 4") == "held"
+    assert verdict(hunt, "to 2") == "decrease:spec.size/stale-ConfigMap"
+
+
+@pytest.mark.parametrize(
+    ("field", "source", "expected"),
+    [
+        ("paused", "spec['paused'] or apply()", "listed"),
+        ("paused", "if old or not spec['paused']: apply()", "edit:spec.paused/stale-ConfigMap"),
+        ("enabled", "if old or spec['enabled']: apply()", "edit:spec.enabled/stale-ConfigMap"),
+        ("enabled", "spec['enabled'] and apply()", "edit:spec.enabled/paused"),
+        (
+            "enabled",
+            "spec['enabled'] and apply()\nready(spec['enabled'], 'AsSpecified')",
+            "edit:spec.enabled/paused",
+        ),
+        (
+            "enabled",
+            """
+            if spec['enabled']: apply()
+            elif old: request("DELETE", under(site, "/api/v1", "configmaps") + "/home")
+            ready(spec['enabled'], 'AsSpecified')
+            """,
+            "held",
+        ),
+    ],
+)
+def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, source, expected):
+    assert verdict(site_hunt(tmp_path, source, **{field: field == "enabled"}), field) == expected
+
+
+@pytest.mark.parametrize(
+    ("source", "field", "expected"),
+    [
+        ("expose(); start_job()", "image", "edit:spec.image/stale-Job"),
+        (
+            "expose(); start_job(); report(image=spec['image'])",
+            "image",
+            "edit:spec.image/stale-Job",
+        ),
+        ("expose(); start_job()", "size", "held"),
+        ('expose(); start_job(f\'run-{site["metadata"]["generation"]}\')', "image", "held"),
+        ("start_job()", "image", "edit:spec.image/task"),
+        ("start_job(); report(phase='Succeeded')", "image", "listed"),
+        (
+            "start_job(f'size-{spec[\"size\"]}'); report(phase='Succeeded')",
+            "image",
+            "edit:spec.image/stale-Job",
+        ),
+        ("apply(); old or report(pull=spec['image'])", "image", "edit:spec.image/stale-Site"),
+        ("apply(); old or report(firstSize=spec['size'])", "size", "held"),
+    ],
+)
+def test_an_edit_that_reaches_only_a_job_or_the_status(tmp_path, source, field, expected):
+    assert verdict(site_hunt(tmp_path, source, image="a:1"), field) == expected
+
+
+def test_a_message_is_not_taken_for_a_fix(tmp_path):
+    hunt = site_hunt(tmp_path, "old or apply()")
+    plan = find_scenario(hunt, "size")
+    trace = hunt.judged(plan, ()).cluster.trace(UP_TO_DATE_INVARIANT)
+    (folder := tmp_path / "changed").mkdir()
+    changed = site_hunt(folder, HOLDS_BACK % ("!=", "Updating", "")).program
+    result = replay_with_operator(changed, trace, plan)
+    assert not (result.broken or result.is_decided)
+
+
+def test_the_hunt_is_undecided_until_the_edit_is_accepted(hunt):
+    source = """
+    is_held = bool(old) and spec["size"] != int(old["data"]["size"])
+    is_held or apply()
+    report(message="waiting for the rollout" if is_held else None)
+    """
+    body, name = reconcile_body(source), f"{PREFIX}edit:spec.size/refused"
+    code, printed = hunt(body, "--steps", "1", output="text")
+    assert code == 3
+    assert_documented(printed)
+    assert hunt(body, "--steps", "1", "--write-accepted")[0] == 0
+    code, report = hunt(body, "--steps", "1")
+    assert (code, [each["id"] for each in report["accepted"]]) == (0, [name])
+    code, report = hunt(reconcile_body("old or apply()"), "--steps", "1")
+    assert code == 1 and "edit:spec.size/stale-ConfigMap" in json.dumps(report)
