@@ -82,8 +82,8 @@ def ghost(
 
     ``start(part)`` returns its initial value. The decorated ``fold(value, before, seen, after)``
     returns its next value: for each observation of a type in ``sees`` or, without ``sees``, after
-    each step that changes the component. ``by``, ``of`` and ``only`` filter the observations, as
-    for :func:`history`. ``needs`` is as for :func:`always`.
+    each step that changes the subsystem's state. ``by``, ``of`` and ``only`` filter the
+    observations, as for :func:`history`. ``needs`` is as for :func:`always`.
     """
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:

@@ -28,8 +28,8 @@ Every kind can also read ghost variables (:mod:`invariants.ghosts`). Their value
 arguments, in the order given in ``ghosts``. They are the values after the step, except that a
 ``history`` monitor receives the values from before its observation.
 
-An invariant that the real system violates names its ``anomaly``, and in ``unless`` the trigger that
-excuses a run (:mod:`invariants.triggers`).
+An invariant that the real system violates names its ``anomaly``, and in ``unless`` the condition
+that excuses a run (:mod:`invariants.triggers`).
 """
 
 from __future__ import annotations
@@ -137,7 +137,8 @@ class Invariant:
     """The declaration of an invariant: its function and the metadata shown in reports.
 
     - ``component``: the component of the state that it receives (see :class:`Component`).
-    - ``source``: where the rule is documented (paper section, documentation page, issue), or "".
+    - ``source``: where the property is documented (paper section, documentation page, issue), or
+      "".
     - ``reads``: selects the function's input from the component. The invariant is not re-evaluated
       while the input is the same object.
     - ``each``: selects a map instead. The function is called for each (key, value) whose value is
@@ -153,14 +154,15 @@ class Invariant:
     - ``only``: further filters on observations (see :class:`invariants.topics.Only`).
     - ``actions``: the action types that a ``transition`` invariant is limited to, if any.
     - ``within``: the bound of an ``eventually`` invariant in rounds of the fair schedule, or a
-      function that computes it from the component at the start of recovery (see ``rounds``).
+      function that computes it from the subsystem's state at the start of recovery (see
+      ``rounds``).
     - ``within_seconds``: the simulated seconds for which an ``always`` invariant may be false.
     - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
     - ``needs``: a predicate on the component: whether a ``sometimes`` coverage target is reachable
       in that configuration, or whether another kind of invariant applies to it.
     - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "".
-    - ``unless``: the trigger that excuses a violation, except in a hunt for ``anomaly``. An
-      invariant with an anomaly and no trigger is checked only in that hunt.
+    - ``unless``: the anomaly condition that excuses a violation, except in a hunt for ``anomaly``.
+      An invariant with an anomaly and no condition is checked only in that hunt.
     """
 
     name: str
@@ -447,23 +449,25 @@ def always(
 ) -> Callable[[F], F]:
     """Declare an invariant that must hold in every state.
 
-    ``check(part)`` yields a message for each violation, or fails an ``assert``. ``component`` says
-    what it receives: a ``ControlPlane`` for ``"kube"`` and ``"network"``, a ``RaftGroup`` for
-    ``"raft"``, an ``EtcdState`` for ``"etcd"`` and a ``FullState`` for ``"full"``. It is checked in
-    every model that has the component. The docstring, or else the name, describes it in reports.
+    ``check(part)`` yields a message for each violation, or fails an ``assert``. ``component`` names
+    the subsystem, and so what it receives: a ``ControlPlane`` for ``"kube"`` and ``"network"``, a
+    ``RaftGroup`` for ``"raft"``, an ``EtcdState`` for ``"etcd"`` and a ``FullState`` for
+    ``"full"``. It is checked in every model that has the subsystem. The docstring, or else the
+    name, describes it in reports.
 
     - ``within_seconds``: a deadline, in a Kubernetes model. The condition may be false, but never
       for longer than this. Only seconds in which no healthy component has work count.
-    - ``source``: where the rule is documented.
-    - ``reads``: selects the function's argument from the component.
+    - ``source``: where the property is documented.
+    - ``reads``: selects the function's argument from the subsystem's state.
     - ``each``: selects a map instead; ``check(key, value)`` is called for each changed value.
     - ``when``: selects the value that must change for the function to be called again.
-    - ``needs``: a predicate on the component that stays the same throughout a run, such as whether
-      a controller is configured. Where it is false, the invariant is not evaluated.
+    - ``needs``: a predicate on the subsystem's state that stays the same throughout a run, such as
+      whether a controller is configured. Where it is false, the invariant is not evaluated.
     - ``ghosts``: ghost variables, whose values are passed as further arguments.
     - ``anomaly``: the id of a known anomaly that violates it. Without ``unless``, the invariant is
       checked only in a hunt for that anomaly.
-    - ``unless``: a :func:`trigger` that excuses violations, except in a hunt for ``anomaly``.
+    - ``unless``: an anomaly condition (``@trigger``) that excuses violations, except in a hunt for
+      ``anomaly``.
     """
     options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     options |= {"anomaly": anomaly, "unless": unless, "within_seconds": within_seconds}
@@ -570,8 +574,8 @@ def eventually(
 ) -> Callable[[F], F]:
     """Declare a liveness property that must hold within ``within`` fair rounds after faults stop.
 
-    If the bound depends on the state, ``within(part)`` computes it from the component at the start
-    of the recovery phase.
+    If the bound depends on the state, ``within(part)`` computes it from the subsystem's state at
+    the start of the recovery phase.
 
     ``check(part)`` yields the unmet conditions, and nothing once the property holds. The property
     must then hold for ``lasting`` rounds, during which its return value, if any (the leader's id,

@@ -80,12 +80,12 @@ def trigger(
     when: Callable[[Any], Any] | None = None,
     initially: Callable[[Any], TriggerResult] = lambda part: False,
 ) -> Callable[[Callable[[Any, Any, Any], TriggerResult]], Ghost[ExcusedSubjects]]:
-    """Declare a trigger for ``unless=``. Once it has fired, it stays fired for the rest of the run.
+    """Declare an anomaly condition for ``unless=``. Once met, it stays met for the rest of the run.
 
     The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees``,
     ``by``, ``of``, ``only`` and ``when`` select the steps, as for a ghost variable.
-    ``initially(part)`` is the same predicate for the initial state, which may already contain the
-    cause: the warm-up is not observed.
+    ``initially(part)`` is the same predicate for the initial state, which may already meet the
+    condition: the warm-up is not observed.
     """
 
     def declare(fires: Callable[[Any, Any, Any], TriggerResult]) -> Ghost[ExcusedSubjects]:

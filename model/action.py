@@ -20,7 +20,7 @@ class Action:
     """One nondeterministic choice. Subclasses are ``@frozen`` attrs classes.
 
     Fields are small scalars (int, str, bool), which a trace file stores by name. The action's kind
-    is its class name in snake_case; within a ``Model``, the name of its rule is used instead.
+    is its class name in snake_case; within a ``Model``, the name of its ``Rule`` is used instead.
     """
 
     __slots__ = ()

@@ -145,10 +145,11 @@ def fault_rule(
     candidates: Callable[[W], Iterable[Action] | None] = lambda state: None,
     name: str = "",
 ) -> Rule[W]:
-    """Return a rule that is enabled only while the budget ``fault`` lasts, and decrements it.
+    """Return a ``Rule`` that is enabled only while the budget ``fault`` lasts, and decrements it.
 
-    In a rule for ``add_rule``, ``fault`` is a new name or that of a fault whose limit it shares,
-    and ``step`` may be a generator that yields the model's actions, such as ``CrashNode("n1")``.
+    In a ``Rule`` for ``add_rule``, ``fault`` is a new name or that of a fault whose limit it
+    shares, and ``step`` may be a generator that yields the model's actions, such as
+    ``CrashNode("n1")``.
     """
     spent_reason = f"no {fault_label(fault)!r} faults are left in this run"
 

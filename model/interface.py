@@ -203,7 +203,7 @@ class Rule(_RuleBase[W]):
         weight: int | None = None,
         prefix: str = "",
     ) -> Rule[V]:
-        """Return this rule adapted to an enclosing state.
+        """Return this ``Rule`` adapted to an enclosing state.
 
         ``get`` extracts the inner state. ``put`` embeds the inner transition and lets the outer
         state react to its observations. ``why_not`` adds a guard on the outer state. ``prefix``
@@ -265,12 +265,12 @@ class Schedule(_RuleBase[W]):
 
 
 Row: TypeAlias = Rule[W] | Schedule[W]
-"""An entry in a model's rule table."""
+"""An entry in a model's table of action types."""
 
 
 @frozen
 class Component(Generic[W]):
-    """A part of a model's state that has its own invariants, such as ``raft`` within ``etcd``.
+    """A subsystem: a part of a state with its own invariants, such as ``raft`` within ``etcd``.
 
     ``name`` is the name that invariants refer to, and ``of(state)`` extracts the part.
     """
@@ -307,8 +307,9 @@ class Model(Generic[W]):
     - ``name``: the name by which the model is selected.
     - ``config``: the frozen attrs class of its configuration; every field has a default.
     - ``start(config)``: the initial state.
-    - ``rules``: the rules and schedules. Duplicate names raise ``ValueError``.
-    - ``components``: the parts of the state that invariants check.
+    - ``rules``: the action types, each a ``Rule`` or a ``Schedule``. Duplicate names raise
+      ``ValueError``.
+    - ``components``: the subsystems that invariants check.
     - ``recovery(state)``: one fair round of the recovery phase, as actions to try in
       order, skipping disabled ones. It heals faults and runs each clock, link, disk and controller.
     - ``shape(state)``: the part of the state that determines how those rounds continue. If it
@@ -337,17 +338,17 @@ class Model(Generic[W]):
     )
 
     def rule_of(self, action: Action) -> Row[W] | None:
-        """Return the rule or schedule for this kind of action, or None if there is none."""
+        """Return the ``Rule`` or ``Schedule`` of this action, or None if there is none."""
         return self._by_action.get(type(action))
 
     def name_of(self, action: Action) -> str:
-        """Return the model's name for this kind of action, or its kind if it has no rule."""
+        """Return the model's name for this kind of action, or its kind if the model lacks it."""
         rule = self._by_action.get(type(action))
         return type(action).kind() if rule is None else rule.name
 
     @keyword_aliases(world="state")
     def enabled(self, state: W) -> Iterator[Action]:
-        """Yield every enabled action, in rule order."""
+        """Yield every enabled action, in the order of ``rules``."""
         for rule in self.rules:
             yield from rule.enabled(state)
 
@@ -363,7 +364,7 @@ class Model(Generic[W]):
     def transitions(
         self, state: W, action: Action, *, is_enabled: bool = False
     ) -> Iterator[tuple[Action, Transition[W]]]:
-        """Yield each small step of ``action`` with its transition; a rule has exactly one.
+        """Yield each small step of ``action`` with its transition; a ``Rule`` has exactly one.
 
         Raises :class:`NotEnabled` if the action is not enabled, or if a schedule yields a
         step that is not (a bug in the schedule). ``is_enabled`` skips the check of the action
@@ -420,7 +421,7 @@ class Model(Generic[W]):
         return Transition(state, tuple(observed))
 
     def with_rules(self, *rules: Row[W]) -> Model[W]:
-        """Return the model with additional rules, such as a custom fault.
+        """Return the model with additional action types, such as a custom fault.
 
         Raises ``ValueError`` if a name is already in use.
         """

@@ -40,7 +40,7 @@ _MAX_CACHED = 20_000
 class Symmetry:
     """A set of interchangeable entities in a state, which a search may permute.
 
-    A symmetry is a claim that the search verifies.
+    The search verifies each symmetry.
 
     - ``name``: what the entities are, in the plural.
     - ``sort``: the annotation that marks their ids, or ``str`` for ids that occur as words in any
@@ -49,8 +49,8 @@ class Symmetry:
     - ``tidy(start)``: a renaming that erases details that depend on the names but do not affect
       behaviour.
     - ``unless``: the names of the actions for which those details do matter.
-    - ``blurs``: the names of the fields that it changes. Custom rules and invariants must not read
-      them.
+    - ``blurs``: the names of the fields that it changes. Custom action types and invariants must
+      not read them.
     """
 
     name: str

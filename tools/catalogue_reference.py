@@ -28,7 +28,7 @@ def _invariant_row(entry: InvariantEntry) -> tuple[str, ...]:
     invariant = entry.invariant
     note = f" Checked only with `--defect {invariant.anomaly}`." if invariant.anomaly else ""
     if invariant.anomaly and invariant.unless:
-        note = f" Excused in runs that contain the trigger of {invariant.anomaly}."
+        note = f" Excused in runs that meet the anomaly condition of {invariant.anomaly}."
     if proved := PROVED_PARTS.get(invariant.name):
         note += f" [Proved](../proofs.md) in part: {prose(proved.describe())}."
     summary = prose(docstring_summary(invariant.doc)) + note
@@ -37,7 +37,7 @@ def _invariant_row(entry: InvariantEntry) -> tuple[str, ...]:
 
 
 def render_invariants() -> str:
-    """Return the page of invariants: an index by model, then one table per component."""
+    """Return the page of invariants: an index by model, then one table per subsystem."""
     entries = list(all_invariants().values())
     index = []
     for model in all_models():
@@ -55,7 +55,7 @@ def render_invariants() -> str:
             ("Kind", "Meaning"),
             ((kind.value, text) for kind, text in INVARIANT_KIND_DESCRIPTIONS.items()),
         ),
-        table(("Model", "Invariants", "Components"), index),
+        table(("Model", "Invariants", "Subsystems"), index),
     ]
     for section, group in groupby(entries, _section_of):
         rows = map(_invariant_row, group)
@@ -81,7 +81,7 @@ def render_bugs() -> str:
     defects = all_defects()
     anomalies = sum(isinstance(each, Anomaly) for each in defects)
     parts = [
-        "# Bug catalogue\n",
+        "# Defect catalogue\n",
         NOTICE,
         f"The catalogue has {len(defects) - anomalies} bugs and {anomalies} anomalies. A *bug* is "
         "a historical bug or a variation of one; `wavetank hunt --defect ID` injects it into the "

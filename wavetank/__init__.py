@@ -383,7 +383,7 @@ if TYPE_CHECKING:
     from wavetank.checks.placing.questions import Question as Question
     from wavetank.core.support.errors import BadInput as BadInput
 
-    # API server rules and Raft state traces
+    # API server admission and Raft state traces
     from wavetank.model.apiserver.admission.config import Admission as Admission
     from wavetank.model.apiserver.admission.config import plugins as plugins
     from wavetank.model.apiserver.apply import apply as apply

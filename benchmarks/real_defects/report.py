@@ -27,7 +27,7 @@ _ROUTINE_LOG_LINE = re.compile(
 
 def report_lines(defect: Defect, recording: Recording, *, is_full: bool = False) -> Iterator[str]:
     """Yield the report of a run with the trigger. Unless it ``is_full``, long parts are cut."""
-    yield f"- Trigger: {defect.trigger}"
+    yield f"- Condition: {defect.trigger}"
     yield f"- Expected: {defect.expected}"
     yield f"- Symptom: {defect.observed}"
     yield f"- Cause (model-labelled): {defect.cause}"

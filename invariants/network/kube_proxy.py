@@ -113,8 +113,8 @@ def format_backends(ends: Backends) -> str:
     within=rounds_to_converge,
 )
 def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
-    """Every node's rules eventually match the current Services and endpoints, with no stale
-    rules.
+    """Every node's forwarding rules eventually match the current Services and endpoints, with no
+    stale rules.
     """
     frontends = {}
     for service in plane.objects(Service.kind):

@@ -251,7 +251,7 @@ def _affinity_timeout(plane: ControlPlane, request: Requested) -> int:
 def service_session_affinity_keeps_same_pod(
     nothing: None, clients: SessionAffinityState
 ) -> Iterator[str]:
-    """With sessionAffinity ClientIP, a client reaches the same pod while the rules are
+    """With sessionAffinity ClientIP, a client reaches the same pod while the forwarding rules are
     unchanged.
     """
     yield from clients.broken

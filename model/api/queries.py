@@ -319,7 +319,7 @@ class Queries:
 
 
 class ClusterQueries(Queries):
-    """The queries of a whole cluster, which also knows what runs on its machines."""
+    """The queries of a whole cluster, which also knows what runs on its hosts."""
 
     __slots__ = ()
 
@@ -336,7 +336,7 @@ class ClusterQueries(Queries):
     ) -> tuple[Pod, ...]:
         """Return those of :meth:`pods_of` that really answer, whatever their status says.
 
-        Their containers run and pass readiness on a machine that has power, even a partitioned
+        Their containers run and pass readiness on a host that has power, even a partitioned
         one. A terminating pod counts until its kubelet begins to stop it. A pod whose object has
         been removed from the API belongs to no workload, and does not count.
         """

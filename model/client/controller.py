@@ -164,8 +164,8 @@ def controller(
 
     The function is called with the key of an object of ``for_kind`` whenever that object changes,
     or a dependent (by owner reference) of one of the kinds in ``owns`` does. ``watches`` lists
-    further kinds that it reads but that trigger no reconcile. A change to a kind in ``depends_on``
-    triggers a reconcile of all its objects.
+    further kinds that it reads but that start no reconcile. A change to a kind in ``depends_on``
+    starts a reconcile of all its objects.
 
     Raises :class:`wavetank.model.program.NoProgram`, with file and line, if ``reconcile``
     is not a valid program.

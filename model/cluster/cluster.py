@@ -369,7 +369,7 @@ class ControlPlane(ClusterQueries):
         return bool(real) and _controller_name_of(self.processes[ProcessName(process)]) in real
 
     def machine(self, node: str) -> Machine:
-        """Return the actual state of a node's machine."""
+        """Return the actual state of a node's host."""
         return self.machines[node]
 
     def server_of(self, process: ProcessName) -> ApiServer:

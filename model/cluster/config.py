@@ -194,7 +194,7 @@ class KubeConfig:
       and pods become ready without a quorum. ``start_converged`` sets it if a cold start deadlocks.
     - ``adopts_running``: ``running`` adds to ``objects``. It has the ReplicaSets and pods that
       existed when the cluster was dumped, and the kubelets start these pods where they are bound.
-    - ``counts_devices``: the scheduler counts the devices that pods claim even if the initial
+    - ``counts_devices``: the scheduler counts the devices that pods request even if the initial
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.

@@ -78,7 +78,7 @@ class LabelNode(OfNode):
 
 @frozen
 class SwitchOff(OfNode):
-    """A machine is removed permanently, together with its Node object."""
+    """A host is removed permanently, together with its Node object."""
 
     def sentence(self) -> str:
         return f"node {self.node} is shut down permanently and its Node object is deleted"

@@ -168,7 +168,7 @@ class Drain(OfNode):
 
 @frozen
 class RemoveNode(OfNode):
-    """A user deletes a Node object. Its machine keeps running and registers again."""
+    """A user deletes a Node object. Its host keeps running and registers again."""
 
     def sentence(self) -> str:
         return f"a user deletes the Node object {self.node}"

@@ -217,7 +217,7 @@ class Snapshot:
     - ``nodes``: all nodes, sorted by name.
     - ``services``, ``owners``: the Services, and the controllers' selectors by (kind, namespace,
       name). They group pods for the default spread constraints.
-    - ``storage``: claims and volumes, or None if no controller binds them.
+    - ``storage``: PVCs and volumes, or None if no controller binds them.
     - ``namespaces``: the labels of each namespace.
     - ``has_affinity``: False only if no pod has an affinity, which allows a fast path.
     - ``devices``: the DRA objects, or None if devices are not counted.

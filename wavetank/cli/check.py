@@ -150,7 +150,7 @@ def register_command(commands: Any) -> None:
     add_timeout_option(
         parser,
         "Stop after this time, and without --steps inject faults until then: 30, 30s or 2m "
-        "(default: none, so that the result is the same on every machine)",
+        "(default: none, so that the result is the same on every computer)",
     )
     add(
         "--no-timelines",

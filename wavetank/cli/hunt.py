@@ -197,7 +197,7 @@ def _add_search_options(group: Any) -> None:
         "--samples",
         type=positive_int,
         metavar="N",
-        help="Collect N violations of each invariant and group them by cause (default: 1)",
+        help="Collect N violations of each invariant and group the duplicates (default: 1)",
     )
     add(
         "--no-hints",

@@ -99,7 +99,7 @@ def register_command(commands: Any) -> None:
     invariants.add_argument(
         "--component",
         metavar="NAME",
-        help="List only the invariants of this component, such as raft or scheduler",
+        help="List only the invariants of this subsystem, such as raft or scheduler",
     )
     invariants.set_defaults(run=list_invariants)
 

@@ -100,7 +100,7 @@ def add_limit_options(parser: argparse.ArgumentParser, default: str, what: str =
         "--steps",
         type=positive_int,
         metavar="N",
-        help=f"{what} after N steps, which gives the same result on every machine",
+        help=f"{what} after N steps, which gives the same result on every computer",
     )
     add_hidden_option_alias(parser, "--budget")
 

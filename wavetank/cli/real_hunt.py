@@ -45,7 +45,7 @@ def add_real_hunt_options(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         help="Hunt bugs in the kube-controller-manager and kube-scheduler in this folder; given "
         "twice, also report where the two releases end differently (default limit: the seed "
-        "corpus, and a new scenario for every four seeds)",
+        "corpus, and a new scenario for every four in it)",
     )
     add(
         "--components",
@@ -271,7 +271,7 @@ def _format_summary(hunt: RealHuntRequest, tally: TrialStats, invariants: int) -
         yield f"Covered: {new}."
     else:
         seeds = len(seeds_round_robin_by_subject(*hunt.components))
-        yield f"Covered: {tally.seeds:,} of {seeds:,} seeds, and {new}."
+        yield f"Covered: {tally.seeds:,} of {seeds:,} scenarios of the seed corpus, and {new}."
     for name, runs_of in sorted(tally.runs.items()):
         requests = format_count(tally.requests[name], "request")
         yield f"  {name}: {format_count(runs_of, 'run')}, {requests}"

@@ -282,7 +282,7 @@ def config_sampler_of(name: str) -> Callable[[Any], Any] | None:
 
 
 def model_named(name: str) -> Model[Any]:
-    """Return the model of this name, including the rules and controllers that users have added.
+    """Return the model of this name, with the action types and controllers that users have added.
 
     Raises ``BadInput`` if the model is unknown or an extension is incompatible with it.
     """

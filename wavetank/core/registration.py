@@ -130,7 +130,7 @@ def add_plugin(plugin: Plugin) -> None:
 
 
 def add_defect(defect: Defect) -> None:
-    """Add a custom defect to the bug catalogue, to hunt, replay and benchmark by its id.
+    """Add a custom defect to the catalogue, to hunt, replay and benchmark by its id.
 
     It may replace functions of the model or of your own modules. Without a ``config``, it is hunted
     in all variants of its model.

@@ -50,10 +50,10 @@ def format_hunt_coverage(result: HuntResult) -> list[str]:
         seeds, extended_seeds = (
             f"{n:,} of {m:,}" for n, m in zip(covered.played, covered.seeds, strict=True)
         )
-        skipped = f"; the options exclude {covered.skipped:,} seeds" if covered.skipped else ""
+        skipped = f"; the options exclude {covered.skipped:,}" if covered.skipped else ""
         lines.append(
-            f"scenarios: {seeds} seeds, {extended_seeds} "
-            f"extended seeds, {covered.new:,} new{skipped}"
+            f"scenarios: {seeds} in the seed corpus, {extended_seeds} "
+            f"in the extended one, {covered.new:,} new{skipped}"
         )
     if result.timelines is not None:
         more = "" if result.timelines.is_complete else "; a longer search tries more"

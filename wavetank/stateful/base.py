@@ -104,10 +104,10 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     """The maximum count of each fault per run. Other faults never happen. None for the default."""
 
     only_invariants: ClassVar[Sequence[str] | None] = None
-    """The built-in invariants to check, by name, component or level. None for the default."""
+    """The built-in invariants to check, by name, subsystem or level. None for the default."""
 
     skip_invariants: ClassVar[Sequence[str]] = ()
-    """Built-in invariants not to check, by name or component."""
+    """Built-in invariants not to check, by name or subsystem."""
 
     user_invariants: ClassVar[Sequence[Callable[..., Any] | str] | None] = None
     """The functions of yours with ``@always`` or a related decorator that apply to this machine.

@@ -206,7 +206,7 @@ class Kubectl:
     ) -> bool:
         """Delete an object and its dependents. ``force`` deletes a pod without a grace period.
 
-        The kubelet of a deleted Node registers it again; :meth:`delete_node` removes the machine.
+        The kubelet of a deleted Node registers it again; :meth:`delete_node` removes the host.
         A PersistentVolumeClaim stays until no scheduled pod uses it.
         """
         self._note_names(obj, namespace)

@@ -50,7 +50,7 @@ def immutable_fields_never_change(
 ) -> Iterator[str]:
     """No update changes a field that the API declares immutable, or reverses a one-way change.
 
-    Examples are a workload's selector, most of a pod's spec, its qosClass and a claim's volumeName.
+    Examples are a workload's selector, most of a pod's spec, its qosClass and a PVC's volumeName.
     """
     for event in observed:
         if event.before.metadata.deletion_timestamp is not None:

@@ -41,7 +41,7 @@ from wavetank.model.interface import Action
 def statefulset_creates_pods_with_their_claims(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A StatefulSet's new pod mounts a claim of its own for each volumeClaimTemplate."""
+    """A StatefulSet's new pod mounts a PVC of its own for each volumeClaimTemplate."""
     for event in observed:
         for owner in before.objects(StatefulSet.kind):  # the templates are immutable
             if is_controlled_by(event.obj, owner):
@@ -74,7 +74,7 @@ def claims_ever_stored(
 def statefulset_eventually_creates_claims(
     plane: ControlPlane, stored: frozenset[str]
 ) -> Iterator[str]:
-    """A StatefulSet creates the claims that its pods mount, before or after those pods."""
+    """A StatefulSet creates the PVCs that its pods mount, before or after those pods."""
     for owner in plane.objects(StatefulSet.kind):
         if is_deleting(owner) or has_quota_on(plane, owner.metadata.namespace, "storage", "claims"):
             continue
@@ -96,9 +96,9 @@ def statefulset_eventually_creates_claims(
 def statefulset_does_not_own_claims_of_other_controllers(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """The retention policy adds no owner to a claim that another controller manages.
+    """The retention policy adds no owner to a PVC that another controller manages.
 
-    The claim would outlive that controller, because it is collected only with its last owner.
+    The PVC would outlive that controller, because it is collected only with its last owner.
     """
     for event in observed:
         controller = controller_of(event.before)

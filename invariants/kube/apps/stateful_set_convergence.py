@@ -6,7 +6,7 @@ Source: Kubernetes documentation (StatefulSets). These invariants read the store
 - C1: an OrderedReady StatefulSet keeps waiting for a broken pod after its template is fixed.
 - C11: a Parallel one counts a broken pod against maxUnavailable, and never replaces it.
 - C6: the partition counts from the start ordinal, so some pods are not updated.
-- C9: an adopted pod never gets the volume of an additional claim template.
+- C9: an adopted pod never gets the volume of an additional PVC template.
 - C10: the controller waits for an old claim to be deleted, but does not watch claims.
 
 Each has a trigger (``unless``) that records its cause. Violations with that cause are not reported.
@@ -132,7 +132,7 @@ def statefulset_converges(
     """A StatefulSet eventually has one pod for each ordinal, at the right revision, and says so.
 
     Other invariants cover a StatefulSet with a broken pod (anomalies C1 and C11), and one whose
-    last sync waited for an old claim to be deleted (anomaly C10).
+    last sync waited for an old PVC to be deleted (anomaly C10).
     """
     for owner in _sets_expected_to_converge(plane, asleep, waiting):
         if not _unhealthy_pods(plane, owner):
@@ -265,7 +265,7 @@ def _missing_claims(owner: StatefulSet, pod: Pod) -> Iterator[str]:
 def statefulset_scales_up_after_pvc_deletion(
     plane: ControlPlane, asleep: MissedKeys = frozenset()
 ) -> Iterator[str]:
-    """A StatefulSet that is scaled down and up again gets all its pods, even if claims were
+    """A StatefulSet that is scaled down and up again gets all its pods, even if PVCs were
     deleted.
     """
     for owner in _sets_expected_to_converge(plane, asleep, frozenset()):

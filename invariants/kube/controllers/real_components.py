@@ -19,7 +19,7 @@ from wavetank.model.interface import Action
 
 @transition(
     "kube",
-    source="general rule: a component survives any valid input and any failed request",
+    source="general principle: a component survives any valid input and any failed request",
     sees=(ComponentFailed,),
     needs=has_real_components,
 )

@@ -38,7 +38,7 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
     """A container stays waiting only if its pod lacks an image or a required ConfigMap, Secret or
     key.
 
-    It also waits until its claims are bound, and their volumes are attached to the node.
+    It also waits until its PVCs are bound, and their volumes are attached to the node.
     """
     for machine in plane.machines.values():
         for sandbox in machine.pods.values():

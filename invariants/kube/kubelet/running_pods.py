@@ -30,7 +30,7 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
     """Each node eventually runs exactly its static pods and the active pods that are bound to
     it.
 
-    Pods stay bound to a machine that has been removed for as long as its Node object exists.
+    Pods stay bound to a host that has been removed for as long as its Node object exists.
     """
     bound: dict[str, dict[Uid, Pod]] = {name: {} for name in plane.machines}
     for pod in plane.objects(Pod.kind):

@@ -76,8 +76,9 @@ def namespace_emptied_only_when_terminating(
 ) -> Iterator[str]:
     """The namespace controller writes only to a terminating namespace and its contents.
 
-    It removes no finalizer but its own. The rule is not checked where a namespace can be finalized
-    and recreated during a sync: with external clients, leader election or a replicated etcd.
+    It removes no finalizer but its own. The property is not checked where a namespace can be
+    finalized and recreated during a sync: with external clients, leader election or a replicated
+    etcd.
     """
     for event in observed:
         if event.by != NAMESPACE_CONTROLLER or not event.before or event.kind in BOOKKEEPING_KINDS:

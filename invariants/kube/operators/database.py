@@ -32,7 +32,7 @@ def has_operator(plane: ControlPlane) -> bool:
     "kube", source="Sieve, OSDI 2022: unobserved and intermediate states", within=rounds_to_converge
 )
 def database_operator_pvcs_converge(plane: ControlPlane) -> Iterator[str]:
-    """A Database eventually has one claim per member, of at least the requested size, and no
+    """A Database eventually has one PVC per member, of at least the requested size, and no
     others.
 
     Volumes grow but never shrink.
@@ -100,7 +100,7 @@ def database_operator_pods_converge(plane: ControlPlane) -> Iterator[str]:
 
 @sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=has_operator)
 def database_status_ahead_of_pvc_size(plane: ControlPlane) -> bool:
-    """A Database's status reports a volume size that one of its claims does not have yet."""
+    """A Database's status reports a volume size that one of its PVCs does not have yet."""
     reported = {
         database.metadata.uid: database.status.get("gigabytes", 0) * GIB
         for database in plane.stored_objects(DATABASE_KIND)
@@ -115,6 +115,6 @@ def database_status_ahead_of_pvc_size(plane: ControlPlane) -> bool:
 @sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=has_operator)
 def database_operator_crashed_during_resize(plane: ControlPlane) -> bool:
     """The operator is down after it has reported a volume size and before it has resized all
-    claims.
+    PVCs.
     """
     return not is_process_up(plane, DATABASE_OPERATOR) and database_status_ahead_of_pvc_size(plane)

@@ -140,7 +140,7 @@ def pod_bindings_satisfy_scheduling_constraints(
     observed: tuple[Bound, ...],
     overtaken: frozenset[str],
 ) -> Iterator[str]:
-    """A pod is bound only to a node that meets its requirements, and not with a deleted claim.
+    """A pod is bound only to a node that meets its requirements, and not with a deleted PVC.
 
     These are its requests, host ports, tolerations, node selector, required affinities, spread
     constraints and bound volumes. A pod whose binding is under way may satisfy another's affinity

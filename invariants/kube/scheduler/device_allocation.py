@@ -207,7 +207,7 @@ def pod_is_bound_only_with_its_devices(
     observed: tuple[Bound, ...],
     versions: tuple[Any, ...],
 ) -> Iterator[str]:
-    """When a pod is bound, its claims are allocated, reserved for it, and usable on its node."""
+    """At binding, a pod's ResourceClaims are allocated, reserved for it, and usable on its node."""
     for binding in (each for each in observed if is_scheduler(each.by)):
         nodes = [e for e in versions if e.kind == Node.kind and e.metadata.name == binding.node]
         accessible = {
@@ -248,7 +248,7 @@ def claim_in_use_stays_allocated(
     observed: ApiEvents,
     by_hand: frozenset[str],
 ) -> Iterator[str]:
-    """A claim keeps its devices until the pods that were scheduled with it have finished."""
+    """A ResourceClaim keeps its devices until the pods scheduled with it have finished."""
     # by_hand holds the UIDs of pods that were created with a nodeName, and so never scheduled.
     pods = [
         e for e in _unfinished_pods(after) if e.spec.node_name and e.metadata.uid not in by_hand
@@ -308,7 +308,7 @@ def finished_pod_stops_getting_claims(
     observed: ApiEvents,
     given: tuple[tuple[str, str], ...],
 ) -> Iterator[str]:
-    """A claim is not reserved or created again and again for a pod that has finished."""
+    """A ResourceClaim is not reserved or created again and again for a pod that has finished."""
     for event in observed:
         for grant in _grants_to_finished_pods(after, event):
             if (count := given.count(grant)) > _MAX_LATE_GRANTS:
@@ -324,7 +324,7 @@ def _unfinished_pods(plane: ControlPlane) -> list[Pod]:
 
 @eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def claim_reservation_ends_with_its_pod(plane: ControlPlane) -> Iterator[str]:
-    """No claim stays reserved for a pod that is deleted or has finished."""
+    """No ResourceClaim stays reserved for a pod that is deleted or has finished."""
     uids = {each.metadata.uid for each in _unfinished_pods(plane)}
     for claim in plane.objects(CLAIM):
         for name in (name for uid, name in reserving_pods(claim).items() if uid not in uids):
@@ -333,7 +333,7 @@ def claim_reservation_ends_with_its_pod(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def unused_claim_is_eventually_deallocated(plane: ControlPlane) -> Iterator[str]:
-    """A claim does not stay allocated if it is reserved for nothing, and no pod waits for it."""
+    """A ResourceClaim does not stay allocated if it is unreserved and no pod waits for it."""
     used = [
         claim
         for pod in _unfinished_pods(plane)
@@ -347,7 +347,7 @@ def unused_claim_is_eventually_deallocated(plane: ControlPlane) -> Iterator[str]
 
 @eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def pod_with_free_devices_is_eventually_bound(plane: ControlPlane) -> Iterator[str]:
-    """A pod does not stay pending while it fits on a node that has devices for all its claims."""
+    """A pod does not stay pending while it fits on a node with devices for its ResourceClaims."""
     for pod in _unfinished_pods(plane):
         if pod.spec.rest.get("resourceClaims") and not pod.spec.node_name:
             spec = evolve(pod.spec, rest=pod.spec.rest.set("resourceClaims", ()))

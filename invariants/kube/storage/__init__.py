@@ -1,1 +1,1 @@
-"""Invariants of PersistentVolumes, their claims and their attachments."""
+"""Invariants of PersistentVolumes, their PVCs and their attachments."""

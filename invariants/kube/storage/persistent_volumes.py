@@ -107,7 +107,7 @@ def pv_pvc_binding_is_one_to_one(
     observed: tuple[ApiEvent, ...],
     lost: LostVolumes = frozenset(),
 ) -> Iterator[str]:
-    """Binding is one-to-one: a volume never moves to another claim, and no two claims share one."""
+    """Binding is one-to-one: a volume never moves to another PVC, and no two PVCs share one."""
     for event in observed:
         if event.by == BINDER and event.kind == PersistentVolume.kind and event.verb == "updated":
             old_uid, new_uid = claim_uid_of(event.before), claim_uid_of(event.obj)
@@ -174,7 +174,7 @@ def pv_not_released_while_pvc_exists(
     observed: tuple[ApiEvent, ...],
     lost: LostVolumes,
 ) -> Iterator[str]:
-    """A volume is neither released nor deleted while its claim exists and has no other volume.
+    """A volume is neither released nor deleted while its PVC exists and has no other volume.
 
     Nor is a volume deleted that is not claimed, such as a new one of the same name.
     """
@@ -220,10 +220,10 @@ def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | N
 def volumes_eventually_bind_attach_and_reclaim(
     plane: ControlPlane, lost: LostVolumes = frozenset()
 ) -> Iterator[str]:
-    """Eventually claims are bound, volumes are attached where needed, and unused ones are
+    """Eventually PVCs are bound, volumes are attached where needed, and unused ones are
     reclaimed.
 
-    This covers claims that can get a volume. A WaitForFirstConsumer claim is bound once a pod that
+    This covers PVCs that can get a volume. A WaitForFirstConsumer PVC is bound once a pod that
     uses it has a node.
     """
     if not has_process(plane, BINDER):

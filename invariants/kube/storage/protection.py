@@ -121,9 +121,9 @@ def claims_of_unseen_pods(
 def storage_protection_finalizer_converges(
     plane: ControlPlane, unseen: frozenset[str] = frozenset()
 ) -> Iterator[str]:
-    """A claim or volume has its protection finalizer, and loses it once terminating and unused.
+    """A PVC or volume has its protection finalizer, and loses it once terminating and unused.
 
-    Kubernetes does not keep this promise if only a live list has shown the claim's last pod, and
+    Kubernetes does not keep this promise if only a live list has shown the PVC's last pod, and
     the informer then misses that pod (``isBeingUsed`` in ``pvc_protection_controller.go``).
     """
     for kind, controller in PROTECTION_CONTROLLERS.items():

@@ -206,7 +206,7 @@ class SeededBug:
 
 
 class Proof:
-    """A transition system, its inductive invariant, and the evidence that it is not vacuous.
+    """A transition system, its inductive invariant, and runs that show it is not vacuous.
 
     ``assumes`` and ``outside`` say in words what the proof takes for granted and what it omits.
     """
@@ -277,7 +277,7 @@ class Proof:
         fair: Sequence[str],
         faults: Sequence[str] = (),
     ) -> None:
-        """Claim that ``goal`` is reached and stays true once the ``faults`` actions stop.
+        """Declare that ``goal`` is reached and stays true once the ``faults`` actions stop.
 
         The integer ``rank`` must be non-negative, fall in every ``fair`` action and rise only in
         faults. Until the goal is reached, a fair action must be enabled. Assumes weak fairness of

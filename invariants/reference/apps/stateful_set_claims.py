@@ -50,7 +50,7 @@ def statefulset_creates_claims_before_their_pod(
     observed: tuple[ApiEvent, ...],
     replaced: ReplacedVersions,
 ) -> Iterator[str]:
-    """The claims of a StatefulSet's pod exist when the pod is created."""
+    """The PVCs of a StatefulSet's pod exist when the pod is created."""
     for write in awaited_writes(before, observed, replaced):
         creation = write.seen
         for owner in write.owners(StatefulSet.kind)[:1]:  # the templates are immutable

@@ -91,11 +91,11 @@ def _has_owner_of_kind(claim: PersistentVolumeClaim, kind: str) -> bool:
     unless=pod_was_not_created_by_its_statefulset,
 )
 def statefulset_pvcs_eventually_exist(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:
-    """The claims of every StatefulSet pod eventually exist.
+    """The PVCs of every StatefulSet pod eventually exist.
 
-    A claim that is deleted under a running pod stays missing until the pod is recreated. So claims
-    that a user may delete are exempt, as are garbage-collected claims of an earlier StatefulSet or
-    pod of the same name. So is an adopted pod: the controller creates missing claims only for a
+    A PVC that is deleted under a running pod stays missing until the pod is recreated. So PVCs
+    that a user may delete are exempt, as are garbage-collected PVCs of an earlier StatefulSet or
+    pod of the same name. So is an adopted pod: the controller creates missing PVCs only for a
     pending pod that it keeps (``processReplica`` in ``stateful_set_control.go``).
     """
     configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}

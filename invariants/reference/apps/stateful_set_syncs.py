@@ -121,9 +121,9 @@ def _find_template_differences(sync: SetSync, pod: Pod, template: PodTemplate) -
 def statefulset_creates_pod_from_correct_revision(
     nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
-    """A pod is created for a free ordinal, after its claims, from the template of its revision.
+    """A pod is created for a free ordinal, after its PVCs, from the template of its revision.
 
-    A StatefulSet that is being deleted creates none. Nor is a pod created while its claim is about
+    A StatefulSet that is being deleted creates none. Nor is a pod created while its PVC is about
     to be deleted with the previous pod.
     """
     pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
@@ -254,9 +254,9 @@ def _claims_with_wrong_owners(sync: SetSync, pod: Pod) -> Iterator[str]:
 def statefulset_pvc_matches_claim_template(
     nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
-    """A missing claim is created from its template, with the selector's labels.
+    """A missing PVC is created from its template, with the selector's labels.
 
-    An update gives a claim the owners that the retention policy names, and keeps its other owners.
+    An update gives a PVC the owners that the retention policy names, and keeps its other owners.
     """
     sync, request = syncs.get(seen.process), seen.request
     if sync is None or not isinstance(request, Create | Update):
@@ -375,7 +375,7 @@ def statefulset_sync_performs_all_due_pod_changes(
     """A sync in which no request fails creates, repairs and deletes every pod that it may.
 
     OrderedReady stops at the first pod that is not available; Parallel waits for none. A rolling
-    update uses all of maxUnavailable. A sync that meets a terminating claim is retried.
+    update uses all of maxUnavailable. A sync that meets a terminating PVC is retried.
     """
     sync = finished_set_sync(seen, syncs)
     if sync is None or (seen.requeue_after is not None and _waits_for_terminating_claim(sync)):

@@ -74,7 +74,7 @@ def owns_revision(view: View, owner: StatefulSet, version: str) -> bool:
 def statefulset_pod_identity_matches_ordinal(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
-    """A StatefulSet pod's name, hostname and claims are derived from its ordinal."""
+    """A StatefulSet pod's name, hostname and PVCs are derived from its ordinal."""
     found = created_dependent(seen)
     if found is None or not isinstance(found[0], StatefulSet):
         return
@@ -261,9 +261,9 @@ def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[st
 def statefulset_pvc_owners_follow_retention_policy(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
-    """A claim's owner references follow the StatefulSet's persistentVolumeClaimRetentionPolicy.
+    """A PVC's owner references follow the StatefulSet's persistentVolumeClaimRetentionPolicy.
 
-    With ``whenScaled: Delete``, a scaled-down pod owns its claim. Otherwise, with
+    With ``whenScaled: Delete``, a scaled-down pod owns its PVC. Otherwise, with
     ``whenDeleted: Delete``, the StatefulSet does.
     """
     request = seen.request

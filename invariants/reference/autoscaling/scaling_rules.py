@@ -191,7 +191,7 @@ def hpa_follows_default_scaling_behavior(
     """An autoscaler without a ``behavior`` follows the default stabilization and scale-up limits.
 
     It does not undo a scale-up within five minutes. It does not scale up for missing metrics, for
-    usage within 10 % of the target, or from zero replicas. One step at most doubles the replicas,
+    usage within 10 % of the target, or from zero replicas. One sync at most doubles the replicas,
     or raises them to 4.
     """
     if isinstance(seen, ReconcileBegan):

@@ -143,7 +143,7 @@ _CHECKS_BY_CONTROLLER: Mapping[str, Callable[[ControlPlane], Iterator[str]]] = {
 def derived_objects_match_their_source(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Exchanged, ...]
 ) -> Iterator[str]:
-    """Mirrored slices, aggregated roles, root CA maps and ephemeral claims follow their source."""
+    """Mirrored slices, aggregated roles, root CA maps and ephemeral PVCs follow their source."""
     for controller in HTTP_CLIENT_CONTROLLERS:
         if controller.name in before.processes and is_idle(before, controller):
             yield from (

@@ -65,8 +65,8 @@ class ProxyViews:
 def kube_proxy_rules_match_cache(
     known: ProxyViews, seen: ReconcileBegan | RulesWritten
 ) -> Generator[str, None, ProxyViews]:
-    """The rules that kube-proxy writes match the Service and EndpointSlices in its informer
-    caches.
+    """The forwarding rules that kube-proxy writes match the Service and EndpointSlices in its
+    informer caches.
     """
     if isinstance(seen, ReconcileBegan):
         return ProxyViews(known.views.set(seen.process, seen.view))

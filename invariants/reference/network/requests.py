@@ -111,7 +111,7 @@ def failed_on_outdated_routing(
 @always(
     "network",
     source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
-    # Anomaly N1: requests to a deleted pod fail until every node has updated its rules.
+    # Anomaly N1: requests to a deleted pod fail until every node has updated its forwarding rules.
     anomaly="N1",
     unless=failed_on_outdated_routing,
     reads=lambda plane: None,

@@ -71,7 +71,7 @@ def hints_did_not_apply(
 @always(
     "network",
     source="KEP-4444: Traffic Distribution for Services (a preference, not a guarantee)",
-    # Anomaly N6: requests leave the zone until the client's node has updated its rules.
+    # Anomaly N6: requests leave the zone until the client's node has updated its forwarding rules.
     anomaly="N6",
     unless=hints_did_not_apply,
     reads=lambda plane: None,

@@ -34,7 +34,7 @@ from wavetank.model.semantic_types import Uid
 def database_operator_makes_only_needed_changes(nothing: None, seen: Asked) -> Iterator[str]:
     """The operator creates only missing objects and deletes only those that no member needs.
 
-    A new claim has the requested size. A pod is deleted only once, and a claim only after its pod.
+    A new PVC has the requested size. A pod is deleted only once, and a PVC only after its pod.
     """
     request, view = seen.request, seen.view
     database = view.get(DATABASE_KIND, str(seen.key))

@@ -104,7 +104,7 @@ def database_operator_keeps_members_despite_watch_lag(
     observed: tuple[Asked, ...],
     wanted: DesiredMembers,
 ) -> Iterator[str]:
-    """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
+    """The operator deletes no pod or PVC of a member that was sent as desired a minute ago or
     more.
 
     Kubernetes does not promise this, because an informer's delay has no bound.

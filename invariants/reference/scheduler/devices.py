@@ -26,7 +26,7 @@ from wavetank.model.client.observed import Asked, Reserves
 def scheduler_never_overcommits_devices(
     nothing: None, seen: Asked | Reserves
 ) -> Generator[str, None, None]:
-    """A pod goes only to a node with enough devices of each class, where its shared claims are."""
+    """A pod goes only to a node with enough devices of each class and its shared ResourceClaims."""
     choice = scheduling_decision(seen) if "ResourceSlice" in seen.view.kinds else None
     pod = choice and seen.view.get(Pod, choice[0])
     if not choice or not pod or not pod.spec.rest.get("resourceClaims"):

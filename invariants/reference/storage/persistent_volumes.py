@@ -52,7 +52,7 @@ from wavetank.model.interface import Action
     by=(BINDER,),
 )
 def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str, None, None]:
-    """A claim is bound to the smallest volume that has its class, access modes and capacity.
+    """A PVC is bound to the smallest volume that has its class, access modes and capacity.
 
     A volume is provisioned only if no existing one fits, and gets the reclaim policy of its class.
     """
@@ -145,7 +145,7 @@ def _volume_match_rank(volume: PersistentVolume) -> tuple[int, int]:
 def pv_deleted_only_if_unclaimed_with_delete_policy(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
-    """A volume is deleted only if its claim is gone and its reclaim policy is Delete."""
+    """A volume is deleted only if its PVC is gone and its reclaim policy is Delete."""
     request = seen.request
     if not isinstance(request, Delete) or request.kind != PersistentVolume.kind:
         return
@@ -173,7 +173,7 @@ def binder_reserves_volume_before_naming_it(
     observed: tuple[ApiEvent, ...],
     lost: LostVolumes,
 ) -> Iterator[str]:
-    """The binder sets a volume's claimRef before it sets the claim's volumeName."""
+    """The binder sets a volume's claimRef before it sets the PVC's volumeName."""
     for event in observed:
         name = event.obj.spec.rest.get("volumeName")
         if name and all(name != each for each, _ in lost):
@@ -191,7 +191,7 @@ def binder_reserves_volume_before_naming_it(
 def binder_assigns_default_class_to_classless_claims(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
-    """An unbound claim gets a default class exactly if it names no class, not even an empty one.
+    """An unbound PVC gets a default class exactly if it names no class, not even an empty one.
 
     The model records that class only with the flag ``full-workload-status``.
     """

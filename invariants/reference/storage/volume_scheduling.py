@@ -43,9 +43,9 @@ _ALL_BOUND_REASON = "all are bound"
 def scheduler_binds_pod_only_after_its_pvcs(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
-    """A pod is bound only after its claims are.
+    """A pod is bound only after its PVCs are.
 
-    For each unbound claim, the scheduler reserves the smallest matching volume that the node can
+    For each unbound PVC, the scheduler reserves the smallest matching volume that the node can
     use, or else has one provisioned for that node.
     """
     request, view = seen.request, seen.view
@@ -121,7 +121,7 @@ def scheduler_volume_binding_wait_ends(
     after: ControlPlane,
     observed: tuple[Notified | ReconcileRan, ...],
 ) -> Iterator[str]:
-    """An assumed pod stops waiting when its claims are bound, deleted or returned, or time out.
+    """An assumed pod stops waiting when its PVCs are bound, deleted or returned, or time out.
 
     It does not give up while the cache has yet to show the scheduler's own writes.
     """
@@ -180,9 +180,9 @@ def _can_reach_volumes(view: View, pod: Pod, name: str) -> bool:
 def scheduler_records_volume_write_versions(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
-    """The scheduler keeps the resourceVersion of each claim or volume that it updates for a pod.
+    """The scheduler keeps the resourceVersion of each PVC or volume that it updates for a pod.
 
-    Without it, a stale cache would look as if the claim had been returned.
+    Without it, a stale cache would look as if the PVC had been returned.
     """
     for event in observed:
         request = event.request

@@ -63,5 +63,7 @@ def test_a_seed_counts_once_all_its_branches_are_played(monkeypatch, ends_with_s
     words = {"model": "kube", "budget": "1", "seed": 0}
     result = HuntTask(1, words, (), 1, ends_with_seeds=ends_with_seeds).run(print).result
     assert result.episodes == (3 if ends_with_seeds else 1)
-    assert format_hunt_coverage(result)[0].startswith(f"scenarios: {played} of 1 seeds")
+    assert format_hunt_coverage(result)[0].startswith(
+        f"scenarios: {played} of 1 in the seed corpus"
+    )
     assert hunt_coverage_to_json(result)["scenarios"]["seeds"] == {"played": played, "total": 1}

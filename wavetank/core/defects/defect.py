@@ -29,7 +29,7 @@ class Replacement:
 
 @frozen(kw_only=True)
 class Defect:
-    """A historical bug, or a variation of one, that can be injected into the model.
+    """An entry of the catalogue, such as a historical bug that can be injected into the model.
 
     - ``id``: its id in the catalogue (``R1``).
     - ``name``: a readable name.
@@ -41,7 +41,7 @@ class Defect:
       control plane runs on the faulty component.
     - ``replaces``: the model functions that it replaces.
     - ``edits``: changes to the source text of model functions, instead of whole replacements.
-    - ``faults``: a description of the faults that trigger it.
+    - ``faults``: a description of the faults that it needs.
     - ``config``: the configuration to hunt in, or None for the model's default.
     - ``variant_of_full``: the variant in which it is hunted in ``full``.
     - ``is_benchmark``: it has no prepared configuration, and is hunted like an unknown bug.

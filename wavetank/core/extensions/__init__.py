@@ -308,7 +308,7 @@ def invariants_for(model: Model[Any], anomaly: str | None = "") -> tuple[Invaria
     """Return the built-in and user-defined invariants that apply to a model.
 
     An invariant that real systems violate because of an anomaly is included without its excuse if
-    ``anomaly`` is that anomaly's ID. Otherwise it is included only if it has a trigger
+    ``anomaly`` is that anomaly's ID. Otherwise it is included only if it has an anomaly condition
     (``unless=``). None returns all invariants as declared.
     """
     for module in invariant_modules_of(model.name):

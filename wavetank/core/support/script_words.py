@@ -21,7 +21,7 @@ from wavetank.core.support.errors import did_you_mean
 class Notation(Enum):
     """A script notation. Its value is its name in the manual."""
 
-    SCENARIO = "scenario"
+    SCENARIO = "hunt scenario"
     OPERATOR = "operator script"
     LITERAL = "literal cluster"
     SNAPSHOT = "snapshot"

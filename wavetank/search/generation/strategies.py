@@ -93,7 +93,7 @@ def workloads(*kinds: str) -> st.SearchStrategy[Objects]:
 
 
 def pods(name: str = "web", labels: Mapping[str, str] = _WEB_LABELS) -> st.SearchStrategy[Pod]:
-    """Return a strategy for a pod with probes, hooks, sidecars, requests and placement rules."""
+    """Return a strategy for a pod with probes, hooks, sidecars, requests and constraints."""
 
     def build(choices: Choices, draft: ClusterDraft) -> None:
         template = pod_template(choices, draft, dict(labels))
@@ -134,7 +134,7 @@ def policies(labels: Mapping[str, str] = _WEB_LABELS) -> st.SearchStrategy[Objec
 
 
 def storage() -> st.SearchStrategy[Objects]:
-    """Return a strategy for a StorageClass, PersistentVolumes and claims ``c1`` and ``c2``."""
+    """Return a strategy for a StorageClass, PersistentVolumes and PVCs ``c1`` and ``c2``."""
 
     def build(choices: Choices, draft: ClusterDraft) -> None:
         add_storage(choices, draft, volumes=(0, 1, 2))

@@ -97,7 +97,7 @@ class HuntProgress:
 class HuntResult:
     """Statistics and findings of a hunt.
 
-    - ``traces``: one shrunk counterexample per cause.
+    - ``traces``: one shrunk counterexample per group of duplicates.
     - ``counts``: for each trace, its variant and how often it was found.
     - ``unreached``: coverage targets (``sometimes`` invariants) that no run reached.
     - ``kinds``: step counts by action type.
@@ -110,9 +110,9 @@ class HuntResult:
     - ``refinement``: the steps and runs that refinement checks covered, and those they did not.
     - ``is_applicable``: whether some invariant applied to the configuration of some run.
     - ``timelines``: what the systematic search covered, if the hunt had one.
-    - ``scenarios``: the seeds and combinations that it played, if it searched scenarios.
+    - ``scenarios``: the scenarios and combinations that it played, if any.
     - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
-    - ``trace_causes``: for each trace, its cause if findings were sampled and had to be grouped.
+    - ``trace_causes``: for each trace, its group if findings were sampled and had to be grouped.
     """
 
     model: str
@@ -238,7 +238,7 @@ def hunt(
     """Search until ``findings_max`` different invariants are violated or the budget is spent.
 
     An invariant that has been violated ``samples`` times is no longer checked, so that others can
-    be found; its findings are grouped by cause. A hanging step ends the hunt, because it would hang
+    be found; its duplicates are grouped. A hanging step ends the hunt, because it would hang
     again for seconds each time. Raises ``BadInput`` if ``invariants`` is empty.
     """
     options = ground or HuntOptions()

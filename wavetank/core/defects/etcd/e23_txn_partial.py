@@ -12,7 +12,7 @@ DEFECT = Defect(
     id="E23",
     name="txn-partial",
     title="The writes of one transaction get separate revisions instead of a single one.",
-    source="variant; etcd KV API guarantees, atomicity",
+    source="synthetic; etcd KV API guarantees, atomicity",
     model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",

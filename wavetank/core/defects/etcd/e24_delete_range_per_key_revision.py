@@ -12,7 +12,7 @@ DEFECT = Defect(
     id="E24",
     name="delete-range-per-key-revision",
     title="A range delete uses one revision per key instead of one for the whole range.",
-    source="variant; etcd KV API guarantees, revisions",
+    source="synthetic; etcd KV API guarantees, revisions",
     model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",

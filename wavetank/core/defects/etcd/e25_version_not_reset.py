@@ -21,7 +21,7 @@ DEFECT = Defect(
     id="E25",
     name="version-not-reset",
     title="A key that is deleted and recreated keeps its old create_revision and version.",
-    source="variant; etcd API reference, KeyValue",
+    source="synthetic; etcd API reference, KeyValue",
     model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",

@@ -19,7 +19,7 @@ DEFECT = Defect(
     name="restored-store-keeps-leases",
     title="A server that restores a snapshot does not reattach keys to their leases, so revoking a "
     "lease does not delete its keys there.",
-    source="variant; etcd server/storage/mvcc/kvstore.go, restore",
+    source="synthetic; etcd server/storage/mvcc/kvstore.go, restore",
     model="etcd",
     config=evolve(
         VARIANTS["snapshots"],

@@ -16,7 +16,7 @@ DEFECT = Defect(
     name="watch-event-twice",
     title="A watch that is catching up reads a record from both the transaction buffer and the "
     "database, and delivers it twice.",
-    source="variant of etcd issue 17247",
+    source="adapted from etcd issue 17247",
     model="etcd",
     breaks=("etcd_watch_events_are_unique", "etcd_watch_delivers_revisions_atomically"),
     faults="a lagging watch",

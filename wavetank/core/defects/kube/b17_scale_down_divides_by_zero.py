@@ -26,7 +26,7 @@ DEFECT = Anomaly(
     id="B17",
     name="rs-scale-down-divides-by-zero",
     title="A scale-down crashes kube-controller-manager if the youngest ready pod's age is zero "
-    "milliseconds. The model, whose clock has whole seconds, shows the step but not the crash.",
+    "milliseconds. The model, whose clock has whole seconds, shows the cause but not the crash.",
     source="replica_set.go: reportSortingDeletionAgeRatioMetric (unconfirmed upstream)",
     model="kube",
     breaks=("replicaset_scale_down_has_nonzero_pod_age",),

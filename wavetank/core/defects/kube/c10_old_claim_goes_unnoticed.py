@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     id="C10",
     name="sts-stale-claim-gone-unnoticed",
     title="A StatefulSet waits for an old PersistentVolumeClaim to be deleted, but does not watch "
-    "claims, so the pod is never recreated.",
+    "PVCs, so the pod is never recreated.",
     source="kubernetes pkg/controller/statefulset/stateful_set.go; KEP-1847",
     model="kube",
     breaks=("statefulset_scales_up_after_pvc_deletion",),

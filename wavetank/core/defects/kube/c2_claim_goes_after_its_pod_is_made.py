@@ -41,7 +41,7 @@ DEFECT = Defect(
     id="C2",
     name="sts-claim-deleting-race",
     title="A StatefulSet pod is created while its PersistentVolumeClaim is being deleted, and "
-    "waits for that claim forever.",
+    "waits for that PVC forever.",
     source="kubernetes/kubernetes issues 74374, 83282 and 89910",
     model="kube",
     breaks=("statefulset_pvcs_eventually_exist", "statefulset_pvc_owners_follow_retention_policy"),

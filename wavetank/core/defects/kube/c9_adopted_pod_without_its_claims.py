@@ -30,7 +30,7 @@ def _stateful_set_with_claims(*names: str) -> StatefulSet:
 DEFECT = Anomaly(
     id="C9",
     name="sts-adopt-mismatched-claims",
-    title="A recreated StatefulSet with an additional claim template adopts an old pod, and "
+    title="A recreated StatefulSet with an additional PVC template adopts an old pod, and "
     "retries forever to add a volume, which the API server rejects.",
     source="kubernetes/kubernetes issue 141876",
     model="kube",

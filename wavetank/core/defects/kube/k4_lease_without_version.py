@@ -18,7 +18,7 @@ DEFECT = Defect(
     name="lease-without-version",
     title="Two candidates read a free Lease, both update it without a resourceVersion, and both "
     "become leader.",
-    source="client-go tools/leaderelection: updates carry the resourceVersion; a variant",
+    source="client-go tools/leaderelection: updates carry the resourceVersion; synthetic",
     model="kube",
     breaks=(
         "leader_is_unique_unless_responses_are_slow",

@@ -8,7 +8,7 @@ DEFECT = Anomaly(
     id="N1",
     name="request-to-a-dead-pod",
     title="A deleted pod exits immediately, and requests to it fail until kube-proxy has updated "
-    "the rules on every node.",
+    "the forwarding rules on every node.",
     source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
     model="network",
     breaks=("service_never_routes_to_stopped_pod",),

@@ -14,8 +14,8 @@ def stale_service_keys(view: View, rules: ForwardingState) -> tuple[str, ...]:
 DEFECT = Defect(
     id="N5",
     name="proxy-starts-from-nothing",
-    title="A restarting kube-proxy removes all rules, so its node cannot reach any Service until "
-    "the first sync completes.",
+    title="A restarting kube-proxy removes all forwarding rules, so its node cannot reach any "
+    "Service until the first sync completes.",
     source="kubernetes/kubernetes issue 73154, fixed by 75283",
     model="network",
     breaks=("kube_proxy_rules_match_cache",),

@@ -7,7 +7,7 @@ DEFECT = Anomaly(
     id="N6",
     name="near-is-a-preference",
     title="A pod becomes ready in the client's zone, but requests go to other zones until the "
-    "client's node has updated its rules.",
+    "client's node has updated its forwarding rules.",
     source="KEP-4444, KEP-3015: traffic distribution",
     model="network",
     breaks=("traffic_distribution_keeps_requests_in_zone",),

@@ -17,7 +17,7 @@ DEFECT = Defect(
     name="optimistic-match",
     title="A leader counts entries that it has only sent (nextIndex) towards commit, instead of "
     "acknowledged ones (matchIndex).",
-    source="variant; etcd-io/raft tracker/progress.go",
+    source="synthetic; etcd-io/raft tracker/progress.go",
     model="raft",
     config=REPLICATION_ONLY_CONFIG,
     breaks=(

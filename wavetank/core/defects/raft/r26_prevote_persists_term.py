@@ -25,7 +25,7 @@ DEFECT = Defect(
     name="prevote-persists-term",
     title="A pre-candidate increments and persists its term, so a rejoining member still disrupts "
     "the leader despite PreVote.",
-    source="variant; dissertation 9.6",
+    source="synthetic; dissertation 9.6",
     model="raft",
     config=evolve(REPLICATION_ONLY_CONFIG, pre_vote=True, check_quorum=True),
     breaks=("raft_pre_vote_keeps_term_and_vote", "raft_leadership_eventually_stabilizes"),

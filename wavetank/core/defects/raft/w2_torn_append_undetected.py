@@ -17,7 +17,7 @@ DEFECT = Defect(
     id="W2",
     name="torn-append-undetected",
     title="After a crash, a member accepts a half-written log entry as complete.",
-    source="variant; etcd server/storage/wal checks a rolling CRC of every record",
+    source="synthetic; etcd server/storage/wal checks a rolling CRC of every record",
     model="raft",
     config=evolve(REPLICATION_ONLY_CONFIG, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),
     breaks=("log_matching", "leader_completeness", "state_machine_safety"),

@@ -1,4 +1,4 @@
-"""U67062: The PersistentVolume controller releases and deletes a volume whose claim is not yet in
+"""U67062: The PersistentVolume controller releases and deletes a volume whose PVC is not yet in
 its cache.
 """
 
