@@ -7,7 +7,7 @@ classes would disable CPython's fast attribute access for every field.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, get_args, get_type_hints
 
@@ -31,16 +31,20 @@ _QUERY_SYNONYMS = {
 }
 
 
-def add_field_hint(error: BaseException) -> None:
+def add_field_hint(
+    error: BaseException, other_hint: Callable[[object, str], str] = lambda obj, name: ""
+) -> None:
     """Append a suggestion to the message of an ``AttributeError`` about a model value.
 
+    ``other_hint`` gives the suggestion for an object that is not a model value.
     Any other exception is left unchanged, as is one that has its suggestion already.
     """
     if not isinstance(error, AttributeError) or not error.name:
         return
     message = str(error)
     if message.endswith(f"has no attribute {error.name!r}"):
-        error.args = (message + field_hint(error.obj, error.name),)
+        hint = field_hint(error.obj, error.name) or other_hint(error.obj, error.name)
+        error.args = (message + hint,)
 
 
 def field_hint(obj: object, name: str) -> str:

@@ -51,6 +51,7 @@ def test_listed_faults_are_accepted(model, output):
     listed = dict(
         each.split("=") for each in fields_of(output("models", model))["faults"].split(", ")
     )
+    assert listed.pop("container_crashes", None) == listed.get("lose_readiness")  # one limit
     assert fault_limits(model_named(model).config()) == {
         name: int(count) for name, count in listed.items() if count != "0"
     }
@@ -139,3 +140,10 @@ def test_bounds_printed_by_explore_are_accepted(model, bounds, capsys):
     words = printed(bounds)
     assert bounds in words
     assert printed(*(word for word in words if "[" not in word)) == words
+
+
+def test_a_fault_that_shares_a_limit_is_listed_and_accepted(output):
+    assert "container_crashes" in output("models")
+    config = request("kube", "--plain", "--faults", "container_crashes=7").config
+    assert fault_limits(config) == {"lose_readiness": 7}
+    assert config.excluded_faults == ("lose_readiness",)

@@ -4,6 +4,7 @@ import json
 
 from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
+from tests.stateful.test_assumptions import web
 from wavetank.cli import main
 
 TESTS = """
@@ -95,3 +96,27 @@ def test_an_exception_in_a_plain_test_keeps_its_traceback(tmp_path):
     (tmp_path / "test_plain.py").write_text(test)
     result = run_pytest_in_fork(tmp_path, "-q")
     result.stdout.fnmatch_lines(["E * IndexError*", "*- counterexample -*", "saved traces/*"])
+
+
+PASSES = """
+def test_crash(tank_simulation):
+    cluster = tank_simulation()
+    cluster.inject("crash_node", "n1")
+    cluster.run_for(10)
+
+def test_slow(tank_simulation):
+    tank_simulation("web.yaml", durations={"startup": 45})
+
+def test_fails(tank_simulation):
+    tank_simulation().set_load("web", 90)
+"""
+
+
+def test_a_pass_says_what_it_assumed(tmp_path):
+    (tmp_path / "test_plain.py").write_text(PASSES)
+    (tmp_path / "web.yaml").write_text(web("envFrom: [{secretRef: {name: db}}]"))
+    output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
+    crash, slow = (line for line in output.splitlines() if "(kube): 1 run" in line)
+    assert_documented(crash)
+    assert "start-up 45 s" in slow and slow.endswith("assumed to exist: Secret default/db")
+    assert "1 failed, 2 passed" in output and "did you mean 'kubectl.set_load'?" in output

@@ -7,10 +7,12 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.search.lineage.proposals import Survived, propose
+from wavetank.search.lineage.search import LineageSearch
 from wavetank.search.lineage.support import Need, Support
 from wavetank.search.lineage.threats import Threat, Turn
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful import within_seconds
+from wavetank.stateful.phases.lineage import _describe
 
 
 def serving(app, replicas, outage=0, **options):
@@ -78,3 +80,18 @@ def test_the_smallest_set_that_removes_all_support_is_proposed_once():
     assert chosen == [threat("pod", "c"), threat("node", "n1")]
     passed = [Survived(frozenset(chosen), frozenset())]
     assert propose(threats, {"faults": 3}, 3, supports, passed) is None
+
+
+@pytest.mark.parametrize(
+    ("sets", "largest", "text"),
+    [
+        (1, 1, "1 set of 1 disturbance,"),
+        (1, 3, "1 set of 3 disturbances,"),
+        (2, 1, "2 sets of 1 disturbance,"),
+        (2, 3, "2 sets of up to 3 disturbances,"),
+    ],
+)
+def test_the_summary_says_up_to_only_if_sizes_can_differ(sets, largest, text):
+    search = LineageSearch(100, 3)
+    search.sets, search.largest = sets, largest
+    assert _describe(search).startswith(text)

@@ -268,6 +268,7 @@ def test_cannot_start_converged_names_what_waits_for_what(tank_simulation, save)
     with pytest.raises(BadInput) as raised:
         tank_simulation(path)
     first, pending, ordered = str(raised.value).splitlines()
+    assert first.startswith("tank_simulation: cannot start converged")
     assert first.endswith("StatefulSet default/db has 0 of 2 pods available")
     assert "db-0" in pending
     assert "0/2 nodes are available: 2 Insufficient cpu" in pending

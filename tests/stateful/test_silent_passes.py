@@ -10,6 +10,7 @@ from tests.stateful.test_assumptions import PROBE, web
 from wavetank import Deployment, always, sometimes
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
+from wavetank.stateful.options.setup import describe_cluster_source, load_machine_setup
 from wavetank.stateful.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
@@ -235,3 +236,33 @@ def test_a_pass_names_the_secret_that_it_has_assumed(app):
             self.kubectl.scale("web", 3)
 
     assert "not in the manifests, and assumed to exist: Secret default/db" in run_test(Shop)
+
+
+def test_a_summary_counts_objects_in_the_plural(app):
+    machine = app("\n---\n".join(deployment().replace("web", name) for name in "abcde"))
+    assert ", 5 Deployments, " in describe_cluster_source(machine, load_machine_setup(machine))
+
+
+def test_a_long_list_of_assumed_objects_is_cut(app):
+    references = [{"secretRef": {"name": f"s{n:02}"}} for n in range(22)]
+    notes = load_machine_setup(app(web(f"envFrom: {references}"))).notes
+    assert any(each.endswith("Secret default/s19 and 2 more") for each in notes)
+
+
+@pytest.mark.parametrize(
+    ("name", "hint"),
+    [
+        ("set_load", "; did you mean 'kubectl.set_load'?"),
+        ("ready_pods", "; did you mean 'state.ready_pods'?"),
+        ("unrelated", ""),
+    ],
+)
+def test_a_helper_called_on_the_machine_gets_a_hint(app, name, hint):
+    class Shop(app(deployment())):
+        @rule()
+        def call(self):
+            getattr(self, name)("web")
+
+    with pytest.raises(AttributeError) as raised:
+        run_test(Shop)
+    assert str(raised.value) == f"'Shop' object has no attribute {name!r}{hint}"

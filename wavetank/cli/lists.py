@@ -42,8 +42,10 @@ from wavetank.core.variants.renamed import released_variant
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
     USER_OPERATIONS,
+    fault_label,
     fault_labels,
     fault_limits,
+    fault_named,
 )
 from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.plurals import format_count
@@ -150,7 +152,10 @@ def _model_to_json(entry: ModelEntry) -> dict[str, Any]:
 def _default_fault_limits(entry: ModelEntry) -> dict[str, int]:
     model = model_named(entry.name)
     limits = fault_limits(UNRESTRICTED.apply(model, model.config()))
-    return {label: limits.get(label, 0) for label in fault_labels(model)}
+    return {
+        label: limits.get(fault_label(fault_named(model, label)), 0)
+        for label in fault_labels(model)
+    }
 
 
 def _user_operations(entry: ModelEntry) -> list[str]:

@@ -25,7 +25,7 @@ from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_
 from wavetank.stateful.options.mistakes import check_function
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.options.shadowed import is_shadowed, read_option
-from wavetank.stateful.statistics import NothingTested
+from wavetank.stateful.statistics import NothingTested, describe_plain_run
 from wavetank.stateful.traces.machine_traces import build_plain_test_trace, observe_plain_test
 
 _FACTORY_KEY = pytest.StashKey["SimulationFactory"]()
@@ -59,7 +59,7 @@ class SimulationFactory(ExitStack):
             check_function(self._function)
         if manifests is not None:
             options["manifests"] = manifests
-        if machine.__module__.startswith("wavetank."):
+        if is_built_in := machine.__module__.startswith("wavetank."):
             options = {"start_converged": True, "faults": {}} | options
         body = {"fair_time": True, "__module__": self._module, **options}
         if not is_shadowed(machine, "vary"):
@@ -67,6 +67,8 @@ class SimulationFactory(ExitStack):
         if not is_shadowed(machine, "check_model") and machine.check_model is None:
             body.setdefault("check_model", True)  # one run, whose failure nothing checks again
         subclass: Any = type(f"Simulated{machine.__name__}", (machine,), body)
+        # Messages show this name. Traces store __qualname__, which must differ from the machine's.
+        subclass.__name__ = "tank_simulation" if is_built_in else machine.__name__
         if subclass.defect is not None:
             self.enter_context(put_back(defect_named(subclass.defect)))
         instance: ClusterMachine[Any] = subclass()
@@ -89,6 +91,10 @@ class SimulationFactory(ExitStack):
                 end_run(execution)
             if scripted := read_option(type(machine), "behaviours"):
                 warn_of_unused_behaviours(self._title, scripted, images_used_by(execution.run))
+
+    def describe(self) -> list[str]:
+        """Return the summary of a pass: a line for each cluster."""
+        return [describe_plain_run(self._title, each) for each in self.machines]
 
     def traces_of(self, error: BaseException) -> list[Trace]:
         """Return the trace of the cluster that failed or was queried last; otherwise of each."""
@@ -132,9 +138,10 @@ def factory_of(item: pytest.Item) -> SimulationFactory | None:
 
 
 def finish_simulations(item: pytest.Item) -> None:
-    """End the machines of a test that has passed."""
+    """End the machines of a test that has passed, and add their lines to the summary."""
     if factory := factory_of(item):
         factory.finish()
+        item.user_properties.extend(("wavetank hunt", line) for line in factory.describe())
 
 
 def traces_of_failure(item: pytest.Item, error: BaseException) -> list[Trace]:

@@ -11,7 +11,7 @@ import attrs
 
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS
 from wavetank.report.hunt_summary import describe_defect
@@ -59,7 +59,8 @@ def describe_cluster(config: KubeConfig) -> Iterator[str]:
     yield format_count(len(config.nodes), "node")
     objects: tuple[Any, ...] = config.running or () if config.is_imported else config.objects
     if len(objects) > MAX_NAMED_OBJECTS:
-        yield from (f"{count} {kind}" for kind, count in Counter(o.kind for o in objects).items())
+        for kind, count in Counter(obj.kind for obj in objects).items():
+            yield format_count(count, kind, plural_of(kind))
     else:
         for obj in objects:
             replicas = getattr(getattr(obj, "spec", None), "replicas", None)

@@ -33,7 +33,7 @@ from wavetank.stateful.options.filters import (
 )
 from wavetank.stateful.options.setup import MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
-from wavetank.stateful.options.subjects import Selection
+from wavetank.stateful.options.subjects import Selection, format_names
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
@@ -343,6 +343,18 @@ def _unvaried_assumptions(setup: MachineSetup) -> tuple[str, ...]:
         return ()
     durations = setup.assumptions.describe_durations(LUCKIEST) or "as declared"
     return (f"neither durations nor placement were varied: {durations}",)
+
+
+def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
+    """Return the summary line of a plain test that has passed: its one run, and its assumptions."""
+    setup, run = machine._wavetank.setup, machine._wavetank.run
+    steps = format_count(len(run.actions) - len(setup.start.actions), "step")
+    assumed = ["one placement"]
+    if setup.assumptions is not None:
+        assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
+    line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
+    granted = cluster.granted if (cluster := cluster_config(run.config)) else ()
+    return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 
 
 def _count_coverage(

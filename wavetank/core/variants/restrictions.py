@@ -17,7 +17,7 @@ from wavetank.core.variants.convergence import NotConverged, rounds_to_converge
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.model.cluster.bootstrap import are_webhooks_served, may_need_bootstrap
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS, snake_case
+from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS, fault_rule_label, snake_case
 from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
@@ -64,7 +64,7 @@ CUSTOM_FAULT_LIMIT = 1
 
 def fault_labels(model: Model[Any]) -> list[str]:
     """Return the names of a model's faults, sorted."""
-    return sorted({fault_label(rule.fault) for rule in model.rules if rule.fault})
+    return sorted({fault_rule_label(rule.name, rule.fault) for rule in model.rules if rule.fault})
 
 
 def fault_named(model: Model[Any], name: str) -> str:

@@ -21,7 +21,6 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.core.variants.restrictions import (
     Restrictions,
-    fault_label,
     fault_labels,
     fault_limits,
 )
@@ -29,6 +28,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.model.faults import fault_rule_label
 from wavetank.model.interface import Action, Transition
 from wavetank.report.divergence import find_divergence
 from wavetank.report.focus import EventRanker, current_evidence
@@ -170,7 +170,7 @@ class InteractiveSession:
             rule = model.rule_of(action)
             fault = rule.fault if rule is not None else None
             if fault:
-                name = fault_label(fault)
+                name = fault_rule_label(model.name_of(action), fault)
             elif actors := scene.actors(action):
                 name = self.timeline.heading(actors[0])
             else:

@@ -400,7 +400,7 @@ class Execution(Generic[W]):
     def failure_from(self, error: BaseException) -> MachineFailure:
         """Return the failure that an exception stands for. Call this before :meth:`clean_up`."""
         is_built_in = isinstance(error, InvariantViolation) and bool(self.run.findings)
-        add_field_hint(error)
+        add_field_hint(error, self._helper_hint)
         name = self.run.findings[0].invariant.name if is_built_in else self.running
         ends = self.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN)
         if raised := invariant_that_raised(error, self.run.checker.invariants):
@@ -418,6 +418,15 @@ class Execution(Generic[W]):
             fair_time=self.fair_time,
             checks_model=self.checks_model,
         )
+
+    def _helper_hint(self, obj: object, name: str) -> str:
+        """Return a hint if a method of ``kubectl`` or of the state was sought on the machine."""
+        if obj is self.machine:
+            owners = {"kubectl": getattr(obj, "kubectl", None), "state": self.run.state}
+            for attribute, owner in owners.items():
+                if callable(getattr(type(owner), name, None)):
+                    return f"; did you mean '{attribute}.{name}'?"
+        return ""
 
 
 def call_without_hypothesis(

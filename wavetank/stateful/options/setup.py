@@ -53,6 +53,7 @@ from wavetank.stateful.options.filters import check_process_filter
 from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
+from wavetank.stateful.options.subjects import format_names
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -350,10 +351,8 @@ def _with_manifests(
     )
 
 
-def _describe_granted(names: tuple[str, ...], limit: int = 8) -> list[str]:
-    more = f" and {len(names) - limit} more" if len(names) > limit else ""
-    listed = ", ".join(names[:limit]) + more
-    return [f"not in the manifests, and assumed to exist: {listed}"] if names else []
+def _describe_granted(names: tuple[str, ...]) -> list[str]:
+    return [f"not in the manifests, and assumed to exist: {format_names(names)}"] if names else []
 
 
 def _elect_leader(model: Model[Any], run: Run[Any]) -> None:

@@ -10,7 +10,7 @@ from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
@@ -80,13 +80,6 @@ class Selection:
         """Yield a line for each reason for which objects were not checked."""
         for reason, keys in self.unchecked.items():
             yield f"not checked ({reason}): {format_names(keys, is_verbose)}"
-
-
-def plural_of(kind: str) -> str:
-    """Return the plural of a kind's name."""
-    if kind.endswith("y") and not kind.endswith("ay"):
-        return f"{kind[:-1]}ies"
-    return f"{kind}es" if kind.endswith("s") else f"{kind}s"
 
 
 def format_names(keys: Sequence[str], is_verbose: bool = False) -> str:

@@ -17,7 +17,7 @@ from hypothesis import settings
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.api.service import Service
 from wavetank.report.explanation.causes import CauseKind
 from wavetank.report.explanation.failures import explain_failure_in
@@ -30,7 +30,6 @@ from wavetank.stateful.options.own_invariants import SubjectFailure, SubjectsFai
 from wavetank.stateful.options.subjects import (
     Selection,
     format_names,
-    plural_of,
     selected_pods,
     subjects_of,
 )

@@ -92,8 +92,9 @@ def _outcome(
 
 def _describe(search: LineageSearch) -> str:
     end = "none is left to propose" if search.is_exhausted else "stopped at its limit"
+    of = "of up to" if search.sets > 1 and search.largest > 1 else "of"
     return (
-        f"{format_count(search.sets, 'set')} of up to {format_count(search.largest, 'disturbance')}"
+        f"{format_count(search.sets, 'set')} {of} {format_count(search.largest, 'disturbance')}"
         f", aimed at the pods that the claims read (a heuristic; {end})"
     )
 
