@@ -83,8 +83,8 @@ class Level(Enum):
     - ``REFERENCE``: compares a component with upstream's algorithm (``invariants/reference/``).
     - ``CUSTOM``: a claim about the user's code or manifests: the user's invariants,
       ``invariants/own/`` and ``invariants/operations/``.
-    - ``ANOMALY``: a claim that users may assume, and that the real system does not keep. With its
-      excuse (``unless``) the claim is true again, and has the level of its folder.
+    - ``ANOMALY``: a property that users may assume, and that the real system does not keep. With
+      its excuse (``unless``) the claim is true again, and has the level of its folder.
     """
 
     GUARANTEE = "guarantee"
@@ -107,7 +107,7 @@ _LEVEL_LABELS = {
     Level.GUARANTEE: "guarantee",
     Level.REFERENCE: "reference check (a deviation from upstream's algorithm, perhaps harmless)",
     Level.CUSTOM: "custom invariant",
-    Level.ANOMALY: "anomaly (a claim that users may assume, but the real system does not keep)",
+    Level.ANOMALY: "anomaly (a property that users may assume, but the real system does not keep)",
 }
 
 LEVELS_BY_SELECTOR = {level.selector: level for level in Level if level is not Level.ANOMALY}

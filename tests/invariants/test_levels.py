@@ -212,7 +212,7 @@ def test_a_machines_own_invariant_is_custom_in_a_replay():
 @pytest.mark.parametrize("anomaly", ["kube-B2", "kube-K1", "kube-C3", "raft-R10"])
 def test_a_violated_anomaly_is_neither_a_guarantee_nor_a_deviation(anomaly):
     trace = read_trace(next((ROOT / "traces").glob(f"{anomaly}-*")))
-    assert format_counterexample(trace)[-1].startswith("  level: anomaly (a claim that users")
+    assert format_counterexample(trace)[-1].startswith("  level: anomaly (a property that users")
     assert search_deviation_impact(trace) is None
 
 

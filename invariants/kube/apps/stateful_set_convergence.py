@@ -82,9 +82,9 @@ def pods_owned_by_set(plane: ControlPlane, owner: StatefulSet) -> dict[int, Pod]
 def waits_for_a_stale_claim(
     keys: frozenset[str], before: ControlPlane, seen: Notified, after: ControlPlane
 ) -> frozenset[str]:
-    """The StatefulSets that were sent a claim which is to be deleted with an earlier pod.
+    """The StatefulSets that were sent a PVC which is to be deleted with an earlier pod.
 
-    That ends with the next event that starts a sync, which an event of a claim does not.
+    That ends with the next event that starts a sync, which an event of a PVC does not.
     """
     for stored in after.objects(StatefulSet.kind):
         key = key_of(stored)

@@ -30,7 +30,7 @@ from wavetank.model.interface import Action
 def claim_was_deleted_during_a_sync(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> TriggerResult:
-    """A claim is deleted during a sync, which may have just created it."""
+    """A PVC is deleted during a sync, which may have just created it."""
     return is_syncing(before, STATEFUL_SET_CONTROLLER) and (seen.key,)
 
 

@@ -8,7 +8,7 @@ from wavetank.core.defects.source_edit import SourceEdit
 DEFECT = Defect(
     id="U67062",
     name="volumes-released-on-cache-miss",
-    title="The PersistentVolume controller releases and deletes a volume whose claim is not "
+    title="The PersistentVolume controller releases and deletes a volume whose PVC is not "
     "yet in its cache.",
     source="kubernetes/kubernetes pull 67062",
     model="kube",
