@@ -58,7 +58,6 @@ nav:
           - docs/flux.md
           - docs/upgrades-and-custom-kinds.md
           - docs/planning.md
-      - docs/accepted-findings.md
       - Test operators:
           - docs/operators.md
           - docs/python-operators.md

@@ -10,7 +10,7 @@ from wavetank.model.cluster.operators import LeftAlone
 from wavetank.model.interface import Action
 
 
-@transition("served", source="general rule: only the leader reconciles", sees=(LeftAlone,))
+@transition("served", source="general principle: only the leader reconciles", sees=(LeftAlone,))
 def operator_has_one_active_leader(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:

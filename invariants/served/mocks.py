@@ -13,7 +13,7 @@ from wavetank.model.interface import Action
 
 @transition(
     "served",
-    source="general rule: a client keeps a service's contract",
+    source="general principle: a client keeps a service's contract",
     sees=(MockAssertionFailed,),
 )
 def operator_satisfies_mock_assertions(

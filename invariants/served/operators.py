@@ -153,7 +153,7 @@ def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
 
 
 @transition(
-    "served", source="general rule: level-triggered controllers converge", sees=(LeftAlone,)
+    "served", source="general principle: level-triggered controllers converge", sees=(LeftAlone,)
 )
 def operator_eventually_stops_writing(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
@@ -208,7 +208,7 @@ def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> It
 
 @transition(
     "served",
-    source="general rule: an operator cleans up the objects it created",
+    source="general principle: an operator cleans up the objects it created",
     sees=(LeftAlone,),
     ghosts=(made_for_custom_resources, retention_was_requested),
 )
@@ -234,7 +234,7 @@ def operator_leaves_no_orphaned_objects(
 
 @transition(
     "served",
-    source="general rule: an operator shares its cluster with other clients",
+    source="general principle: an operator shares its cluster with other clients",
     sees=(ApiEvent,),
     ghosts=(made_by_the_operator,),
 )

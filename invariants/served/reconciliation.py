@@ -278,7 +278,7 @@ def claims_since_the_last_request(
 
 @transition(
     "served",
-    source="general rule: an operator does not lose data",
+    source="general principle: an operator does not lose data",
     sees=(LeftAlone,),
     ghosts=(claims_deleted_in_use, claims_since_the_last_request),
 )
