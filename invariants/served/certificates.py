@@ -10,7 +10,9 @@ from wavetank.model.cluster.operators import LeftAlone
 from wavetank.model.interface import Action
 
 
-@transition("served", source="general principle: an issuer renews its certificates", sees=(LeftAlone,))
+@transition(
+    "served", source="general principle: an issuer renews its certificates", sees=(LeftAlone,)
+)
 def operator_renews_certificates_before_expiry(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:

@@ -8,7 +8,7 @@ the one that an earlier spec asked for. The exemptions of model controllers appl
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from fnmatch import fnmatchcase
 from typing import Any
 
@@ -127,6 +127,25 @@ def unexempted_expectation(
     required += ([name, ANY_VALUE] for name, _ in extra)
     is_renamed = any(name not in earlier for name, _ in extra)
     return required + [[name, ANY_VALUE] for name, _ in missing if not is_renamed]
+
+
+def without_autoscaled_replicas(entries: StateEntries, autoscalers: Iterable[Any]) -> StateEntries:
+    """Return an expectation that leaves the replicas of their targets to the ``autoscalers``."""
+    targets = {
+        f"{target.kind} {each.metadata.namespace}/{target.name}"
+        for each in autoscalers
+        if (target := each.spec.scale_target_ref)
+    }
+    is_scaled = [name in targets and isinstance(e, dict) and "spec" in e for name, e in entries]
+    if not any(is_scaled):
+        return entries
+    return [  # a resource's status counts those replicas
+        [
+            name,
+            content | {"spec": content["spec"] | {"replicas": OPTIONAL_VALUE}} if own else content,
+        ]
+        for (name, content), own in zip(without_status(entries), is_scaled, strict=True)
+    ]
 
 
 def without_status(entries: StateEntries) -> StateEntries:

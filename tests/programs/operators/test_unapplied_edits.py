@@ -15,6 +15,7 @@ from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.hunt import OperatorHunt, replay_with_operator
 from wavetank.programs.operators.program import OperatorProgram
+from wavetank.search.hunts.budget import Budget
 
 pytestmark = pytest.mark.slow
 
@@ -40,6 +41,12 @@ def start_job(name="home"):
     job["spec"]["template"]["spec"]["containers"], job["metadata"]["name"] = [container], name
     request("POST", under(site, "/apis/batch/v1", "jobs"), job, allow=(409,))
 
+def workload(annotations=None):
+    container = {"name": "a", "image": "a:1", "envFrom": [{"configMapRef": {"name": "home"}}]}
+    meta = {"labels": {"a": "b"}, "annotations": annotations}
+    template = {"metadata": meta, "spec": {"containers": [container]}}
+    return {"selector": {"matchLabels": {"a": "b"}}, "template": template}
+
 def expose():
     rules = [{"host": f"host{spec['size']}"}]
     ensure(site, "/apis/networking.k8s.io/v1", "ingresses", spec={"rules": rules})
@@ -56,7 +63,7 @@ def reconcile_body(source):
     return indent(HELPERS + dedent(source), " " * 8)
 
 
-def site_hunt(folder, source, **spec):
+def site_hunt(folder, source, controllers="none", **spec):
     definition, site = yaml.safe_load_all((CASES / "site.yaml").read_text())
     schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     types = {bool: "boolean", str: "string", int: "integer"}
@@ -64,7 +71,7 @@ def site_hunt(folder, source, **spec):
     site["spec"] |= spec
     (folder / "site.yaml").write_text(yaml.safe_dump_all([definition, site]))
     program = OperatorProgram(write_operator(folder, reconcile_body(source)))
-    return OperatorHunt(program, case_config(str(folder / "site.yaml")))
+    return OperatorHunt(program, case_config(str(folder / "site.yaml"), controllers=controllers))
 
 
 def verdict(hunt, *words):
@@ -146,6 +153,7 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
         ),
         ("expose(); start_job()", "size", "held"),
         ('expose(); start_job(f\'run-{site["metadata"]["generation"]}\')', "image", "held"),
+        ("start_job(); report(succeeded=True)", "image", "listed"),
         ("start_job()", "image", "edit:spec.image/task"),
         ("start_job(); report(phase='Succeeded')", "image", "listed"),
         (
@@ -159,6 +167,29 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
 )
 def test_an_edit_that_reaches_only_a_job_or_the_status(tmp_path, source, field, expected):
     assert verdict(site_hunt(tmp_path, source, image="a:1"), field) == expected
+
+
+@pytest.mark.parametrize(
+    ("target", "expected"), [("home", "held"), ("other", "edit:spec.size/stale-Deployment")]
+)
+def test_replicas_are_left_to_an_autoscaler(tmp_path, target, expected):
+    source = f"""
+    wanted = child(site, spec=dict(workload(), replicas=spec["size"]))
+    request("POST", under(site, "/apis/apps/v1", "deployments"), wanted, allow=(409,))
+    target = dict(apiVersion="apps/v1", kind="Deployment", name={target!r})
+    scaler = dict(scaleTargetRef=target, maxReplicas=5)
+    ensure(site, "/apis/autoscaling/v2", "horizontalpodautoscalers", spec=scaler)
+    """
+    assert verdict(site_hunt(tmp_path, source), "size") == expected
+
+
+@pytest.mark.parametrize(("annotations", "listed"), [("", 1), ("{'n': str(spec['size'])}", 0)])
+def test_a_pass_says_which_configuration_pods_must_reload(tmp_path, annotations, listed):
+    source = f"apply(); ensure(site, '/apis/apps/v1', 'deployments', spec=workload({annotations}))"
+    hunt = site_hunt(tmp_path, source, controllers="*")
+    assert verdict(hunt, "size") == "held"
+    report = "\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines())
+    assert report.count("pods that use ConfigMap default/home are not restarted") == listed
 
 
 def test_a_message_is_not_taken_for_a_fix(tmp_path):

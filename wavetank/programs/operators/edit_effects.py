@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 from typing import Any
 
 from attrs import evolve
@@ -19,6 +19,7 @@ from wavetank.manifests.field_values import walk_fields
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import to_canonical_json
+from wavetank.model.kubelet.references import env_references, volume_references
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.spec_edits import create_merge_patch, patched_values
 from wavetank.programs.operators.status import (
@@ -102,6 +103,24 @@ def undoing_edits(
             contents = ({"spec": thaw(each.spec), **thaw(each.rest)} for each in (old, new))
             body = to_canonical_json(create_merge_patch(*contents))
             yield UserOperation(f"undoes the edits of {object_name(old)}", "PATCH", path, body)
+
+
+def configs_newer_than_pods(cluster: OperatorCluster) -> set[str]:
+    """Return the ConfigMaps and Secrets whose data changed after a pod that uses them was made."""
+    entries = cluster.session.plane.store.keys.values()
+    first = {e.metadata.uid: e.data for e in cluster.created if e.kind in ("ConfigMap", "Secret")}
+    changed = {
+        object_name(kv.value): kv.mod_revision
+        for kv in entries
+        if kv.value.metadata.uid in first and kv.value.data != first[kv.value.metadata.uid]
+    }
+    newer = set()
+    for kv in entries:
+        if (pod := kv.value).kind == "Pod" and pod.status.phase == "Running":
+            variables = (env_references(pod, each) for each in pod.spec.containers)
+            names = (each.name for each in chain(volume_references(pod), *variables))
+            newer |= {each for each in names if changed.get(each, 0) > kv.create_revision}
+    return newer
 
 
 # -- Resources on which the operator does not act -------------------------------------------------

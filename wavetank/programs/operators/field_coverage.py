@@ -10,6 +10,7 @@ from attrs import frozen
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.edit_effects import configs_newer_than_pods
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
@@ -86,6 +87,12 @@ def _why_untested(operations: Operations, oracle: FinalStateOracle, objection: s
         return objection or why
     if not outcome.cluster.is_compared:
         return "the run could not be compared with a fresh start"
+    if (newer := configs_newer_than_pods(outcome.cluster)) and oracle.has_run(operations[:-1]):
+        before = oracle.fault_free(OperatorPlan(0, operations[:-1])).cluster
+        if names := sorted(newer - configs_newer_than_pods(before)):
+            return (
+                f"the pods that use {format_names(names)} are not restarted; assumed to reload it"
+            )
     return "" if oracle.has_visible_effect(plan) else NO_EFFECT
 
 

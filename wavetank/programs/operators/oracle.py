@@ -30,6 +30,7 @@ from wavetank.invariants.served.fresh_start import (
     fresh_start_expectation,
     kind_of_entry,
     unexempted_expectation,
+    without_autoscaled_replicas,
     without_status,
 )
 from wavetank.invariants.served.operators import VOLUME_KINDS
@@ -237,6 +238,9 @@ class FinalStateOracle:
     ) -> StateEntries:
         """Return those parts of what a fresh start ends with that the plan's edits ask for."""
         earlier = [*map(self._expected, self._earlier_plans(plan))]
+        plane = self.fault_free(self.fresh_plan(plan)).cluster.session.plane
+        autoscalers = plane.stored_objects("HorizontalPodAutoscaler")
+        expected = without_autoscaled_replicas(expected, autoscalers)
         requested = requested_values(self._accepted_edits(plan))
         required = fresh_start_expectation(expected, earlier, found, requested=requested)
         # After a deletion, retained objects differ from a fresh start for another reason.

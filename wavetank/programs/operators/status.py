@@ -101,7 +101,9 @@ def is_paused_or_finished(resource: CustomResource) -> bool:
 def reports_completion(resource: CustomResource) -> bool:
     """Return whether the status says that a task has ended, as that of a Job does."""
     status = _as_dict(resource.status)
-    return any(_TERMINAL_PHASE.fullmatch(str(status.get(key))) for key in _PHASE_FIELDS) or any(
-        each.get("type") in ("Complete", "Completed") and each.get("status") == "True"
+    phases = [str(status.get(key)) for key in _PHASE_FIELDS]
+    phases += (key for key, value in status.items() if value is True)
+    return any(map(_TERMINAL_PHASE.fullmatch, phases)) or any(
+        each.get("type") in ("Complete", "Completed", "Succeeded") and each.get("status") == "True"
         for each in _status_conditions(resource)
     )
