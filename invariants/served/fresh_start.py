@@ -7,6 +7,7 @@ the one that an earlier spec asked for. The exemptions of model controllers appl
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from fnmatch import fnmatchcase
@@ -101,11 +102,11 @@ def fresh_start_expectation(
 def unexempted_expectation(
     fresh: StateEntries, before: StateEntries, found: StateEntries
 ) -> StateEntries | None:
-    """Return an expectation without exemptions, or None if the edits have had some effect.
+    """Return an expectation without exemptions, or None if the last edit has had some effect.
 
-    A Job, an immutable field or a status may keep the first spec, provided that the edits show
-    somewhere else. If they show nowhere, they are ignored. ``before`` is the fresh start without
-    them. A PersistentVolumeClaim cannot shrink, so that is never required.
+    A Job, an immutable field or a status may keep the first spec, provided that the edit shows
+    somewhere else. If it shows nowhere, it is ignored. ``before`` is the fresh start without it.
+    A PersistentVolumeClaim cannot shrink, so that is never required.
     """
     earlier, wanted = ({each[0]: each[1] for each in entries} for entries in (before, fresh))
     if Counter(kind_of_entry(n) for n, _ in found) != Counter(kind_of_entry(n) for n, _ in before):
@@ -114,11 +115,12 @@ def unexempted_expectation(
         has_called_mock = name == MOCK_STATE_ENTRY and content != earlier.get(name)
         if has_called_mock or _larger_claims(content, wanted.get(name)):
             return None
-    applied = differing_places(fresh, before) - differing_places(fresh, found)
-    if not all(path.startswith("status") for _, path in applied):
+    if _shows_in_an_object(without_status(fresh), before, found):
         return None
-    # A status that follows the spec does not excuse a stale object, but only the rest of itself.
-    compared = [e for e in (without_status(fresh) if applied else fresh) if e[1] != OPTIONAL_VALUE]
+    # A status that responds to the edit does not excuse a stale object, only the rest of itself.
+    if any(path.startswith("status") for _, path in differing_places(before, found)):
+        fresh = without_status(fresh)
+    compared = [each for each in fresh if each[1] != OPTIONAL_VALUE]
     pairs, missing, extra = pair_by_distance(compared, found, entry_distance)
     required = [
         [name, _mask_all_but_stale_parts(value, [e for n, e in before if n == name], content)]
@@ -129,6 +131,17 @@ def unexempted_expectation(
     return required + [[name, ANY_VALUE] for name, _ in missing if not is_renamed]
 
 
+def _shows_in_an_object(fresh: StateEntries, before: StateEntries, found: StateEntries) -> bool:
+    """Return whether some change that an edit makes in a fresh start has been applied.
+
+    An annotation may just be a hash of the spec, so it counts only for other annotations.
+    """
+    effects, stale = differing_places(fresh, before), differing_places(fresh, found)
+    is_about_annotations = all("annotations" in path for _, path in effects)
+    applied = (path for _, path in effects - stale)
+    return any(is_about_annotations or not path.startswith("annotations") for path in applied)
+
+
 def without_autoscaled_replicas(entries: StateEntries, autoscalers: Iterable[Any]) -> StateEntries:
     """Return an expectation that leaves the replicas of their targets to the ``autoscalers``."""
     targets = {
@@ -136,16 +149,23 @@ def without_autoscaled_replicas(entries: StateEntries, autoscalers: Iterable[Any
         for each in autoscalers
         if (target := each.spec.scale_target_ref)
     }
-    is_scaled = [name in targets and isinstance(e, dict) and "spec" in e for name, e in entries]
-    if not any(is_scaled):
+    if targets.isdisjoint(name for name, _ in entries):
         return entries
-    return [  # a resource's status counts those replicas
-        [
-            name,
-            content | {"spec": content["spec"] | {"replicas": OPTIONAL_VALUE}} if own else content,
-        ]
-        for (name, content), own in zip(without_status(entries), is_scaled, strict=True)
-    ]
+
+    def masked(name: str, content: dict[str, Any]) -> dict[str, Any]:
+        if name in targets and "spec" in content:
+            content = content | {"spec": content["spec"] | {"replicas": OPTIONAL_VALUE}}
+        # A resource's status may count those replicas.
+        return {key: _mask_counts(e) if key == "status" else e for key, e in content.items()}
+
+    return [[name, masked(name, e) if isinstance(e, dict) else e] for name, e in entries]
+
+
+def _mask_counts(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: _mask_counts(each) for key, each in value.items()}
+    is_count = isinstance(value, list) or re.fullmatch(r"\d+(/\d+)?", str(value))
+    return OPTIONAL_VALUE if is_count else value
 
 
 def without_status(entries: StateEntries) -> StateEntries:

@@ -96,7 +96,7 @@ class FindingReport:
         """Return each resource's name, its verdict and the reason."""
         violated = {name for each in result.counterexamples for name in each.samples}
         accepted = {name for each in result.accepted for name in each.samples}
-        undecided = {each.sample for each in result.undecided_edits}
+        undecided = {name for each in result.undecided_edits for name in each.samples}
         is_open = self.is_open or result.interrupted
         is_open |= evolve(result, skipped=(), undecided_edits=()).is_open
         is_open |= len(result.counterexamples) >= (self._options.findings or inf)

@@ -14,7 +14,9 @@ from wavetank.checks.known_findings import KnownFindings
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.hunt import OperatorHunt, replay_with_operator
+from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.screening import first_run_doubts
 from wavetank.search.hunts.budget import Budget
 
 pytestmark = pytest.mark.slow
@@ -47,9 +49,10 @@ def workload(annotations=None):
     template = {"metadata": meta, "spec": {"containers": [container]}}
     return {"selector": {"matchLabels": {"a": "b"}}, "template": template}
 
-def expose():
+def expose(**annotations):
+    meta = dict(child(site)["metadata"], annotations=annotations)
     rules = [{"host": f"host{spec['size']}"}]
-    ensure(site, "/apis/networking.k8s.io/v1", "ingresses", spec={"rules": rules})
+    ensure(site, "/apis/networking.k8s.io/v1", "ingresses", spec={"rules": rules}, metadata=meta)
 """
 HOLDS_BACK = """
 if old and spec["size"] %s int(old["data"]["size"]):
@@ -89,6 +92,8 @@ def verdict(hunt, *words):
     ("reason", "message", "expected"),
     [
         ("ImmutableField", "keeping the first value", "listed"),
+        ("ValidationFailed", "", "listed"),
+        ("ConnectionRefused", "retrying", "edit:spec.size/refused"),
         ("Updating", "waiting for the rollout", "edit:spec.size/refused"),
         ("Updating", "the cache is invalid and immutable", "edit:spec.size/refused"),
         ("ReconcileError", "KeyError: replicas", "edit:spec.size/refused"),
@@ -124,7 +129,8 @@ def test_an_ignored_decrease_has_its_own_id(tmp_path):
         ("enabled", "spec['enabled'] and apply()", "edit:spec.enabled/paused"),
         (
             "enabled",
-            "spec['enabled'] and apply()\nready(spec['enabled'], 'AsSpecified')",
+            "spec['enabled'] and apply()\n"
+            "ready(spec['enabled'], 'Up' if spec['enabled'] else 'NotRequired')",
             "edit:spec.enabled/paused",
         ),
         (
@@ -154,6 +160,8 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
         ("expose(); start_job()", "size", "held"),
         ('expose(); start_job(f\'run-{site["metadata"]["generation"]}\')', "image", "held"),
         ("start_job(); report(succeeded=True)", "image", "listed"),
+        ("expose(hash=str(spec)); start_job()", "image", "edit:spec.image/stale-Job"),
+        ("apply(); report(**{'update' if old else 'create': spec['image']})", "image", "held"),
         ("start_job()", "image", "edit:spec.image/task"),
         ("start_job(); report(phase='Succeeded')", "image", "listed"),
         (
@@ -190,6 +198,19 @@ def test_a_pass_says_which_configuration_pods_must_reload(tmp_path, annotations,
     assert verdict(hunt, "size") == "held"
     report = "\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines())
     assert report.count("pods that use ConfigMap default/home are not restarted") == listed
+
+
+def test_an_applied_edit_does_not_hide_the_next(tmp_path):
+    hunt = site_hunt(tmp_path, "expose(); start_job()", image="a:1")
+    first, second = (find_scenario(hunt, each).operations for each in ("size", "image"))
+    outcome = hunt.judged(OperatorPlan(0, (*first, second[-1])), ())
+    assert outcome.cluster.ignored_fields == (("Site", "spec.image"),)
+
+
+def test_a_script_may_end_with_a_refused_edit(tmp_path):
+    hunt = site_hunt(tmp_path, HOLDS_BACK % ("!=", "Immutable", ""))
+    outcome = hunt.judged(find_scenario(hunt, "size"), ())
+    assert hunt.oracle.complaints(outcome) and not first_run_doubts(hunt.oracle, outcome)
 
 
 def test_a_message_is_not_taken_for_a_fix(tmp_path):

@@ -254,7 +254,7 @@ class FindingLedger:
             text = next(filter(self.known.acceptance_of, map(str, (name, name.as_edit))), edit.id)
             if (entry := self.known.acceptance_of(text)) or self._accepts_all:
                 reason = entry.reason if entry else edit.description
-                self.accepted[text] = AcceptedFinding(text, reason, (edit.sample,), entry is None)
+                self.accepted[text] = AcceptedFinding(text, reason, edit.samples, entry is None)
             else:
                 yield edit
 
@@ -287,8 +287,10 @@ def undecided_edits(
         trigger = f"{verb}:{','.join(edit.edited_fields)}"
         name = FindingId(UP_TO_DATE_INVARIANT, resource_kind([sample]), trigger, response.kind)
         description = f"after a user {edit.words}, {response.description}"
-        found.setdefault(name, UndecidedEdit(str(name), sample, description))
-    return {key: e for key, e in found.items() if key == key.as_edit or key.as_edit not in found}
+        name = name.as_edit if name.as_edit in found else name
+        first = found.get(name, UndecidedEdit(str(name), (), description))
+        found[name] = evolve(first, samples=tuple(dict.fromkeys((*first.samples, sample))))
+    return found
 
 
 def _leading_causes(effects: dict[str, frozenset[Cause]]) -> Iterator[Cause]:

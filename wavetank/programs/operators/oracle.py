@@ -246,7 +246,7 @@ class FinalStateOracle:
         # After a deletion, retained objects differ from a fresh start for another reason.
         is_only_edited = _ends_with_edits(plan)
         if earlier and is_only_edited and not any(describe_final_differences(required, found)):
-            return unexempted_expectation(expected, earlier[0], found) or required
+            return unexempted_expectation(expected, earlier[-1], found) or required
         return required
 
     def _fresh_complaints(self, plan: OperatorPlan, fresh: OperatorRun) -> list[str]:
@@ -279,10 +279,14 @@ class FinalStateOracle:
         refusal = self._edited_run(plan, outcome).refusal()
         return refusal.description if refusal else ""
 
-    def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
-        """Return the response to a run's edits, if it may or may not be a bug. Nothing is run."""
+    def unapplied_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
+        """Return the response to edits that are neither applied nor ignored. Nothing is run."""
         reference = self._references.get(operations)
-        unapplied = reference.unapplied if reference else None
+        return reference.unapplied if reference else None
+
+    def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
+        """Return that response if it may or may not be a bug."""
+        unapplied = self.unapplied_edit(operations)
         return unapplied if unapplied and not unapplied.is_declared else None
 
     def _edited_run(self, plan: OperatorPlan, outcome: OperatorRun) -> EditedRun:
@@ -314,9 +318,9 @@ class FinalStateOracle:
         return operations in self._references
 
     def has_visible_effect(self, plan: OperatorPlan) -> bool:
-        """Return whether an operator that ignored the plan's edits would be found out."""
-        before = next(self._earlier_plans(plan), None)
-        return before is not None and self._is_stale(plan, self._expected(before))
+        """Return whether an operator that ignored the plan's last edit would be found out."""
+        earlier = [*self._earlier_plans(plan)]
+        return bool(earlier) and self._is_stale(plan, self._expected(earlier[-1]))
 
     def _is_stale(self, plan: OperatorPlan, found: StateEntries) -> bool:
         """Return whether objects have a value that the plan's edits replace."""

@@ -42,10 +42,10 @@ class AcceptedFinding:
 
 @frozen
 class UndecidedEdit:
-    """An edit of a ``sample`` that is not applied, perhaps on purpose."""
+    """An edit of some ``samples`` that is not applied, perhaps on purpose."""
 
     id: str
-    sample: str
+    samples: tuple[str, ...]
     description: str
 
 

@@ -74,7 +74,9 @@ def describe_awaited(outcome: OperatorRun) -> str:
 
 def first_run_doubts(oracle: FinalStateOracle, outcome: OperatorRun) -> list[str]:
     """Return the signs that the resources do not work after their creation."""
-    doubts = oracle.doubts(outcome) + oracle.complaints(outcome)
+    doubts = oracle.doubts(outcome)
+    if not oracle.unapplied_edit(outcome.operations):  # a script may end with a refused edit
+        doubts += oracle.complaints(outcome)
     pending = OperatorHuntCoverage.of(outcome.cluster).pending_pods
     if stuck := next((each for each in pending if each.endswith(" not found)")), ""):
         doubts.append(f"{stuck} never starts; if users supply that, add it to the manifests")

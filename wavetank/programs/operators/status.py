@@ -26,7 +26,7 @@ _UNHEALTHY_PHASE = re.compile(
     "|failure|error|invalid",
     re.IGNORECASE,
 )
-_TERMINAL_PHASE = re.compile("completed?|succeeded|finished", re.IGNORECASE)
+_TERMINAL_PHASE = re.compile("completed?|succeeded|finished|done", re.IGNORECASE)
 _SIZE_FIELDS = ("replicas", "size", "instances", "members")
 
 

@@ -22,10 +22,10 @@ Statements = dict[Statement, str]
 
 _FLAGS = ("True", "False")
 _REJECTION_CODE = re.compile(
-    "immutable|invalid|unsupported|not.?(supported|allowed)|reject|refus|^stalled",
-    re.IGNORECASE,
+    r"\b(immutable|invalid|unsupported|not (supported|allowed)|rejected|stalled"
+    r"|(?<!connection )refused|validation (failed|error)|failed validation)\b"
 )
-_FAILURE_CODE = re.compile("fail|error|required", re.IGNORECASE)
+_FAILURE_CODE = re.compile(r"(?<!\bno )(?<!\bnot )\b(failed|failure|error|required)\b")
 
 
 def _status_values(value: Any, path: str = "status") -> Iterator[tuple[str, str]]:
@@ -95,15 +95,19 @@ def gives_reason(statements: Statements) -> bool:
 
 
 def _codes(statements: Statements) -> Iterator[str]:
-    """Yield the parts that are meant for programs: phases, reasons and conditions, not messages."""
+    """Yield what is meant for programs: phases, reasons and conditions, but no messages."""
     for (_, path, _), text in statements.items():
         if condition := re.search(r"\[(\w+)]\.status$", path):
             if text == "True":
-                yield condition[1]
+                yield _as_words(condition[1])
             elif text == "False" and condition[1].endswith(("Accepted", "Valid")):
-                yield "Invalid"
+                yield "invalid"
         elif path.endswith((".reason", ".phase", ".state", ".status")) and " " not in text:
-            yield text
+            yield _as_words(text)
+
+
+def _as_words(code: str) -> str:
+    return " ".join(re.findall(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])", code)).lower()
 
 
 def declares_rejection(statements: Statements) -> bool:

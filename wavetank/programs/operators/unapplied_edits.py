@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
+from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, is_paused
+from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, has_pause_setting
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.edit_effects import (
     creates_nothing,
@@ -128,8 +129,13 @@ class EditedRun:
         return UnappliedEdit(
             "paused",
             "the operator stops reconciling, and leaves objects that a fresh start does not create",
-            any(map(is_paused, edited_resources(self.edits, self.cluster))),
+            has_pause_setting(self._edited_values),
         )
+
+    @property
+    def _edited_values(self) -> dict[str, Any]:
+        patches = (patched_values(json.loads(each.body)) for each in self.edits)
+        return {path: value for each in patches for path, value in each.items()}
 
     def _keeps_reconciling(self) -> bool:
         """Return whether the operator still applies other edits, or restores a deleted child."""
@@ -139,9 +145,8 @@ class EditedRun:
         """Yield, for each edited resource, a run that goes on with other changes to it."""
         cluster = self.cluster
         config = evolve(cluster.config, objects=tuple(cluster.session.definitions()))
-        kept = {path for each in self.edits for path in patched_values(json.loads(each.body))}
         for each in edited_resources(self.edits, cluster):
-            changes = probing_operations(each, cluster.children, config, kept)
+            changes = probing_operations(each, cluster.children, config, self._edited_values)
             yield self.run((*self.operations, *changes))
 
     def _task(self) -> UnappliedEdit | None:
