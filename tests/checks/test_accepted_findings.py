@@ -7,8 +7,8 @@ import pytest
 import yaml
 from attrs import evolve
 
+from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.pairs import shop
-from tests.checks.test_base import commit, git, write_files
 from tests.checks.test_untrusted_changes import FINDING, IDLE, LOST
 from wavetank.checks import environments
 from wavetank.checks.acceptance import accept_findings, acceptances_for

@@ -2,13 +2,12 @@
 
 import json
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
-import yaml
 from markdown_it import MarkdownIt
 
+from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.small_inputs import budget
 from tests.checks.test_upgrades import READS, TIERED, TWO_LABELS, settings
 from tests.checks.upgrade_inputs import claim, obj, service, template, workload
@@ -40,26 +39,6 @@ def application(name, namespace="default"):
     spec = {"source": source, "destination": {"namespace": namespace}}
     spec["syncPolicy"] = {"automated": {"prune": True}}
     return obj("Application", name, "argoproj.io/v1alpha1", spec=spec)
-
-
-def git(*arguments):
-    who = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgsign=false")
-    subprocess.run(("git", *who, *arguments), check=True, capture_output=True)
-
-
-def write_files(files):
-    for name, content in (files if isinstance(files, dict) else {"k8s/all.yaml": files}).items():
-        path = Path(name)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.unlink(missing_ok=True)
-        if content is not None:
-            path.write_text(content if isinstance(content, str) else yaml.safe_dump_all(content))
-
-
-def commit(files):
-    write_files(files)
-    git("add", "-A")
-    git("commit", "--allow-empty", "-m", "change")
 
 
 @pytest.fixture

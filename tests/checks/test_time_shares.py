@@ -1,7 +1,7 @@
 """The time limit is divided among environments by their size."""
 
+from tests.checks.git_inputs import write_files
 from tests.checks.pairs import shop
-from tests.checks.test_base import write_files
 from wavetank.checks import environments
 from wavetank.checks.entry_point import check
 

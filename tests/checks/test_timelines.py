@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.checks.test_base import commit, git, write_files
+from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.timeline_inputs import CASES, cron_job, quota, server
 from wavetank.checks.acceptance import Acceptance, accept_findings
 from wavetank.checks.entry_point import check

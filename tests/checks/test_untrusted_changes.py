@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.pairs import shop
-from tests.checks.test_base import commit, git, write_files
 from tests.docs.output import assert_documented
 from tests.manifests.repository.conftest import helm  # noqa: F401
 from tests.manifests.repository.layouts import OWN_SOURCE, URL, chart, gitops_object

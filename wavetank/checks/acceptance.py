@@ -73,16 +73,12 @@ class Acceptance:
     def covers(self, finding: ManifestFinding, name: str) -> bool:
         """Return whether it accepts this type of finding for the object with this kind and key."""
         is_object = not self.object or fnmatchcase(name, self.object)
-        is_trigger = any(map(self.has_trigger, _triggers_of(finding)))
+        is_trigger = any(map(self.has_trigger, finding.all_triggers))
         return is_object and is_trigger and finding.type.is_called(self.id)
 
     def has_trigger(self, trigger: str) -> bool:
         """Return whether it lists this trigger, or accepts all."""
         return self.trigger in ("", trigger) or trigger in self.trigger.split(TRIGGER_SEPARATOR)
-
-
-def _triggers_of(finding: ManifestFinding) -> list[str]:
-    return sorted(finding.triggers) or [finding.identity[2]]
 
 
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
@@ -119,7 +115,7 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
         names = (main_object, *finding.others)
         remaining = [
             (name, trigger)
-            for trigger in _triggers_of(finding)
+            for trigger in finding.all_triggers
             for entries in ([each for each in acceptances if each.has_trigger(trigger)],)
             for name in names
             if finding.undecided or not _is_accepted(finding, name, entries, index)
@@ -140,7 +136,7 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
 def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acceptance]:
     """Return the narrowest acceptances of a finding: one for each object that it stands for."""
     index, type_id = object_index(manifests), finding.type.id
-    trigger = TRIGGER_SEPARATOR.join(_triggers_of(finding))
+    trigger = TRIGGER_SEPARATOR.join(finding.all_triggers)
     trigger = "" if trigger.endswith("/") else trigger  # "Pod shop/" stands for any pod
     names = (index.subject_name(finding), *finding.others)
     titles = (name if (obj := index.named(name)) is None else _title(name, obj) for name in names)

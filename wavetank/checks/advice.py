@@ -16,6 +16,7 @@ from wavetank.checks.fixes.proposals import FIX_PROPOSERS, FixContext
 from wavetank.checks.fixes.verification import FixEffect, FixTrial, try_fix
 from wavetank.checks.rules.affinity_terms import AFFINITY_UNSATISFIABLE
 from wavetank.checks.severities import downgrade_if_routine
+from wavetank.checks.triggers import with_cause_as_trigger
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -65,8 +66,9 @@ def review_findings(
         _FixChooser(manifests, config, verify, is_known),
     )
     return [
-        chooser.advise(each, resolver.workload_of(each))
+        chooser.advise(with_cause_as_trigger(each, workload), workload)
         for each in _drop_redundant_findings(findings, resolver)
+        for workload in (resolver.workload_of(each),)
     ]
 
 

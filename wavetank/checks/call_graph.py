@@ -11,6 +11,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
+from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.network.network_policy import pod_to_service_calls_succeed
 from wavetank.invariants.statements import (
     FailureReason,
@@ -142,14 +143,18 @@ def report_failed_call(
 def merge_similar_findings(
     found: Iterable[tuple[Any, ManifestFinding]],
 ) -> Iterator[ManifestFinding]:
-    """Yield the most severe finding of each key, with a line that names the other objects."""
+    """Yield the most severe finding of each key, with the other objects and triggers."""
     groups: dict[Any, list[ManifestFinding]] = {}
     for key, finding in found:
         groups.setdefault((finding.name, key), []).append(finding)
     for group in groups.values():
         most_severe = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
         others = sorted({each.about for each in group} - {most_severe.about})
-        yield evolve(most_severe, story=(*most_severe.story, *describe_similar_objects(others)))
+        triggers = {t for e in group if e.weight is most_severe.weight for t in e.all_triggers}
+        further = sorted(triggers.difference(most_severe.all_triggers))
+        remark = (f"also applies to {format_names(further)}",) if further else ()
+        story = (*most_severe.story, *remark, *describe_similar_objects(others))
+        yield evolve(most_severe, story=story, triggers=triggers - {""})
 
 
 def _call_experiment(

@@ -51,6 +51,7 @@ class Experiment:
     - ``settings``: overrides of ``KubeConfig`` fields.
     - ``without``: kind and key of a dependency that the pods are denied.
     - ``whole``: whether workloads keep all their replicas.
+    - ``triggers``: returns the finding's triggers that a state shows, given the initial state.
     """
 
     invariant: Callable[..., Any]
@@ -60,6 +61,7 @@ class Experiment:
     settings: Mapping[str, Any] = field(factory=dict)
     without: str = ""
     whole: bool = False
+    triggers: Callable[[ControlPlane, ControlPlane], Iterable[str]] | None = None
 
 
 def step_from_actions(*actions: Action) -> ExperimentStep:

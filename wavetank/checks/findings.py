@@ -176,6 +176,11 @@ class ManifestFinding:
         return self.type.id, object_name, self.subject or self.missing
 
     @property
+    def all_triggers(self) -> list[str]:
+        """Its triggers in order, or else its subject, which may be ""."""
+        return sorted(self.triggers) or [self.identity[2]]
+
+    @property
     def evidence(self) -> Hashable:
         """What distinguishes it from another finding with the same identity."""
         return (

@@ -11,6 +11,7 @@ from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,
+    generalize_field_path,
 )
 from wavetank.manifests.inventory.workloads import representative_pod
 from wavetank.manifests.origins import pod_template_prefix
@@ -55,6 +56,7 @@ def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> Manifes
         finding,
         story=(f"{summary}:", *lines, *similar) if causes else (summary, *similar),
         suggestion=fix,
+        triggers=set(map(generalize_field_path, fields)) or finding.triggers,
         happened=(*earlier_events, rejection_event, last_event),
         field_path=_template_field_path(finding.about, fields[0]) if fields else "",
     )

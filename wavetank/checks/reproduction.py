@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import evolve
@@ -60,7 +61,21 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     if not any(_message_mentions(each, experiment.says) for each in run.findings[0].evidence):
         return cause
     trace = build_trace(run, None, "experiment", None)
-    return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))
+    happened = summarize_run(run, with_evidence=True)
+    triggers = cause.triggers.union(_observed_triggers(experiment, run))
+    return evolve(cause, shown=trace, happened=happened, triggers=triggers)
+
+
+def _observed_triggers(experiment: Experiment, failed: Run[Any]) -> Iterator[str]:
+    """Repeat the experiment past its first violation, which would hide the later ones."""
+    if experiment.triggers is None:
+        return
+    run = Run(failed.model, failed.config, Checker.of(failed.model, ()))
+    initial = run.state
+    yield from experiment.triggers(initial, failed.state)
+    for step in experiment.steps:
+        run.follow(step(run.state))
+        yield from experiment.triggers(initial, run.state)
 
 
 def _message_mentions(statement: str, expected: FailureReason | str) -> bool:

@@ -108,6 +108,7 @@ class ReaderWarning:
 
     ``id`` is stable: duplicate-key, merge-overrides-key, boolean-key, pattern-not-understood or
     feature-gate-assumed. ``without_lines`` is the message for text that the user never sees.
+    ``key`` is the name of the field, where the parser does not know its path.
     """
 
     id: str
@@ -115,6 +116,7 @@ class ReaderWarning:
     message: str
     fix: str = ""
     without_lines: str = field(default="", kw_only=True, eq=False)
+    key: str = field(default="", kw_only=True, eq=False)
 
     def __str__(self) -> str:
         return self.place.describe("; ".join(filter(None, (self.message, self.fix))))
@@ -270,12 +272,12 @@ class _BaseParser:
     def _error(self, line: int, message: str) -> BadInput:
         return SourceLocation(self.file, self.number, line).error(message)
 
-    def _warn(self, id: str, line: int, message: str, fix: str, earlier: int = 0) -> None:
+    def _warn(self, id: str, key: str, line: int, message: str, fix: str, earlier: int = 0) -> None:
         """``earlier`` is the line of the field that the message ends with."""
         place, short = SourceLocation(self.file, self.number, line), message
         if earlier:
             message, short = f"{message} on line {earlier}", f"{message} before it"
-        self.warn(ReaderWarning(id, place, message, fix, without_lines=short))
+        self.warn(ReaderWarning(id, place, message, fix, without_lines=short, key=key))
 
     def _check_depth(self, line: int, depth: int) -> None:
         if depth > MAX_DEPTH:
@@ -285,7 +287,9 @@ class _BaseParser:
         """Record the line of a mapping's key in ``lines``, and warn if it is already there."""
         if key in lines:
             message = f"duplicate field {key!r} replaces the one"
-            self._warn("duplicate-key", line, message, "remove one of the two fields", lines[key])
+            self._warn(
+                "duplicate-key", key, line, message, "remove one of the two fields", lines[key]
+            )
         lines[key] = line
 
 
@@ -445,7 +449,7 @@ class _YamlParser(_BaseParser):
             key: str = self._scalar(event, line, resolve_key)
             if key in ("true", "false") and key != event.value:
                 message = f"the field name {event.value} is read as {key!r}"
-                self._warn("boolean-key", line, message, "quote it")
+                self._warn("boolean-key", event.value, line, message, "quote it")
             if event.anchor is not None:
                 self._value(event, depth)
             return key
@@ -470,7 +474,7 @@ class _YamlParser(_BaseParser):
         for name, item in merged.items():
             if name in lines and fields[name].plain() != item.plain():
                 message = f"<< replaces the field {name!r}"
-                self._warn("merge-overrides-key", line, message, "put << first", lines[name])
+                self._warn("merge-overrides-key", name, line, message, "put << first", lines[name])
         fields.update(merged)
 
 

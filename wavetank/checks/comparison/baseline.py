@@ -129,14 +129,16 @@ class Baseline:
             name
             for name, identities in _finding_identities(finding, self._new).items()
             if not any(map(covers, self._base_findings(identities)))
-            or (name == finding.about and self._has_new_trigger(finding))
+            or (name == finding.about and self._new_triggers(finding))
         ]
 
-    def _has_new_trigger(self, finding: ManifestFinding) -> bool:
-        """Return whether it has a fault that the base's finding lacks, such as a permission."""
+    def _new_triggers(self, finding: ManifestFinding) -> list[str]:
+        """Return the faults that the base's finding lacks, such as a permission."""
         known = {text for old in self._base_findings([finding.identity]) for text in old.triggers}
         known = set(_normalize_identity((*known, *map(self._rename, known))))
-        return bool(known) and not known.issuperset(_normalize_identity(finding.triggers))
+        return sorted(
+            e for e in finding.triggers if known and _normalize_identity([e])[0] not in known
+        )
 
     def has(self, finding: ManifestFinding) -> bool:
         """Return whether the base has such a finding, of any severity, for all its objects."""
@@ -155,6 +157,9 @@ class Baseline:
             has_more_now = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
             is_in_base = any(self._is_unchanged(each, finding) for each in earlier)
             return finding if has_more_now and not is_in_base else None
+        if 0 < len(added := self._new_triggers(finding)) < len(finding.triggers):
+            line = f"the base has a part of this, but not: {', '.join(added)}"
+            finding = evolve(finding, story=(*finding.story, line))
         if not finding.others or not finding.about:
             return finding
         explanation = [line for line in finding.story if not isinstance(line, SimilarObjects)]

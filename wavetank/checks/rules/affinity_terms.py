@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from attrs import evolve
+
+from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.experiment import Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -125,11 +128,19 @@ def _selects_nothing(manifests: Manifests, workload: Workload, rule: SchedulingR
 
 
 def check_affinity_terms(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Report the first rule of each workload that selects no pod."""
-    for workload in all_pod_sources(manifests):
-        rules = (r for r in _scheduling_rules(workload) if _selects_nothing(manifests, workload, r))
-        for rule in sorted(rules, key=lambda rule: rule.kind != "required podAffinity")[:1]:
-            yield from _report_unmatched_rule(manifests, workload, rule)
+    """Report the terms and constraints that select no pod. Similar ones are merged."""
+    return merge_similar_findings(
+        ((found.about, found.weight, found.missing), evolve(found, triggers=[_trigger_of(rule)]))
+        for workload in all_pod_sources(manifests)
+        for rule in _scheduling_rules(workload)
+        if _selects_nothing(manifests, workload, rule)
+        for found in _report_unmatched_rule(manifests, workload, rule)
+    )
+
+
+def _trigger_of(rule: SchedulingRule) -> str:
+    labels = sorted(map("=".join, _required_labels(rule.selector).items()))
+    return f"{rule.kind} {','.join(labels)}".strip()
 
 
 def _report_unmatched_rule(

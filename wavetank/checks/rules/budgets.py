@@ -242,6 +242,7 @@ def _check_allowed_disruptions(
     suggestion = ALLOW_ONE_DISRUPTION_ADVICE + alternative
     if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in selected) and desired is None:
         suggestion = INTEGER_BUDGET_ADVICE
+    field = next(iter(disruption_limit_fields(budget)), "")
     yield ManifestFinding(
         DRAIN_BLOCKED,
         (
@@ -259,8 +260,9 @@ def _check_allowed_disruptions(
         suggestion,
         about=kind_and_key_of(budget),
         mentions=tuple(each.kind_and_key for each in selected),
+        triggers=(f"{field or 'no limit'} for {each.kind_and_key}" for each in selected),
         blames=(
-            next(iter(disruption_limit_fields(budget)), "neither"),
+            field or "neither",
             *("minReplicas" for each in selected if each.scaled_by and min_available),
         ),
         experiment=Experiment(

@@ -84,6 +84,7 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     for claim in manifests.of_kind("PersistentVolumeClaim"):
         why = _why_unbound(manifests, claim)
         if why:
+            volume = claim.spec.rest.get("volumeName")
             yield ManifestFinding(
                 PVC_UNBOUND,
                 (f"{kind_and_key_of(claim)}: {why}; pods that use it do not start",),
@@ -93,6 +94,11 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ),
                 about=kind_and_key_of(claim),
                 missing=_missing_volume_name(manifests, claim),
+                triggers=[
+                    f"PersistentVolume {volume}"
+                    if volume
+                    else f"StorageClass {storage_class_name_of(claim) or 'none'}"
+                ],
                 experiment=Experiment(
                     pvc_is_eventually_bound,
                     (

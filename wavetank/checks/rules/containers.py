@@ -8,10 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from attrs import evolve
+
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
+from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.operations.object_intent import (
     deployment_slow_start_meets_progress_deadline,
     healthy_container_does_not_restart_loop,
@@ -31,6 +35,8 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository.contents import PLACEHOLDER
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
@@ -40,6 +46,11 @@ from wavetank.model.kubelet.container_validation import (
 )
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.container_timeline import (
+    OOM_KILLED,
+    SIGKILL_EXIT_CODE,
+    SIGTERM_EXIT_CODE,
+)
 
 LIVENESS_PROBE_MISSING = FindingType(
     "liveness-probe-missing", "Hung container is never restarted", "a container that hangs stays"
@@ -79,31 +90,48 @@ def check_container_behaviour(manifests: Manifests) -> Iterator[ManifestFinding]
         except ValueError as error:
             raise places[kind_and_key_of(workload.template_of)].error(str(error)) from None
         if behaviours and workload.spec.restart_policy == "Always":
-            yield from _check_declared_behaviour(workload, behaviours)
-        if not behaviours:
-            yield from _check_tiny_memory_limit(workload)
+            yield from _check_hangs(workload)
+            yield from _check_restart_loops(workload, behaviours)
+        yield from _check_tiny_memory_limit(workload, behaviours)
         if workload.kind == "Deployment":
             yield from _check_progress_deadline(workload, behaviours)
 
 
-def _check_declared_behaviour(
+def _check_hangs(workload: Workload) -> Iterator[ManifestFinding]:
+    """Suspect each container that is declared to hang, while the others keep responding."""
+    declared = declared_behaviours(workload)
+    for path, container in containers_of(workload):
+        name = container.name
+        if name in declared and declared[name].hangs_after is not None:
+            script = _without_hangs(declared) | {name: declared[name]}
+            owner, settings = with_scripted_containers(workload, script)
+            yield ManifestFinding(
+                LIVENESS_PROBE_MISSING,
+                (f"container {name} of {workload.title} stops responding and is never restarted",),
+                "add a livenessProbe",
+                about=kind_and_key_of(owner),
+                subject=f"container {name}",
+                field_path=path,
+                experiment=Experiment(
+                    liveness_probe_restarts_hung_container,
+                    (owner,),
+                    OBSERVATION_STEPS,
+                    "",
+                    settings,
+                ),
+            )
+
+
+def _without_hangs(behaviours: dict[str, Behaviour]) -> dict[str, Behaviour]:
+    return {key: evolve(each, hangs_after=None) for key, each in behaviours.items()}
+
+
+def _check_restart_loops(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
-    owner, settings = (
-        with_capped_replicas(workload.template_of, 1),
-        {"behaviours": FrozenMap(behaviours)},
-    )
-    if any(each.hangs_after is not None for each in behaviours.values()):
-        yield ManifestFinding(
-            LIVENESS_PROBE_MISSING,
-            (f"a container of {workload.title} stops responding and is never restarted",),
-            "add a livenessProbe",
-            about=kind_and_key_of(owner),
-            experiment=Experiment(
-                liveness_probe_restarts_hung_container, (owner,), OBSERVATION_STEPS, "", settings
-            ),
-        )
-        return
+    """Suspect repeated restarts, other than those of a hung container, which are intended."""
+    owner = with_capped_replicas(workload.template_of, 1)
+    settings = {"behaviours": FrozenMap(_without_hangs(behaviours))}
     fix_by_cause, declared = {}, behaviours.values()
     if any(each.liveness_probe or startup_probe(each) for each in workload.spec.containers):
         fix_by_cause["by its liveness or startup probe"] = (
@@ -123,19 +151,40 @@ def _check_declared_behaviour(
         ),
         "; ".join(fix_by_cause.values()),
         about=kind_and_key_of(owner),
-        triggers=fix_by_cause,
         experiment=Experiment(
-            healthy_container_does_not_restart_loop, (owner,), OBSERVATION_STEPS, "", settings
+            healthy_container_does_not_restart_loop,
+            (owner,),
+            OBSERVATION_STEPS,
+            settings=settings,
+            triggers=_restart_causes,
         ),
     )
 
 
-def _check_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
+def _restart_causes(_initial: ControlPlane, plane: ControlPlane) -> Iterator[str]:
+    """Yield each container that has restarted repeatedly, with the cause of its last exit."""
+    for pod in plane.objects(Pod.kind):
+        images = {
+            each.name: each.image for each in (*pod.spec.init_containers, *pod.spec.containers)
+        }
+        for status in container_statuses_of(pod):
+            if status.restart_count < 2 or (last := status.last_state.terminated) is None:
+                continue
+            limit = plane.config.behaviours.get(images[status.name], Behaviour()).ends_after
+            is_due = limit is not None and (last.finished_at or 0) - (last.started_at or 0) >= limit
+            is_stopped = last.exit_code in (0, SIGTERM_EXIT_CODE, SIGKILL_EXIT_CODE) and not is_due
+            cause = "memory" if last.reason == OOM_KILLED else "probe" if is_stopped else "exit"
+            yield f"container {status.name} {cause}"
+
+
+def _check_tiny_memory_limit(
+    workload: Workload, behaviours: dict[str, Behaviour]
+) -> Iterator[ManifestFinding]:
     """Suspect a memory limit with no unit, or with the CPU suffix: 512m is half a byte."""
     owner = with_capped_replicas(workload.template_of, 1)
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
-        if 0 < limit < MIN_MEMORY_BYTES:
+        if 0 < limit < MIN_MEMORY_BYTES and each.image not in behaviours:
             settings = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
             yield ManifestFinding(
                 CONTAINERS_KILLED,
@@ -159,20 +208,21 @@ def _check_progress_deadline(
     owner, containers = with_capped_replicas(workload.template_of, 1), workload.spec.containers
     behaviours = {each.image: Behaviour() for each in containers} | behaviours
     waits = [
-        max(probe.initial_delay_seconds, behaviours[each.image].opens_after)
+        (max(probe.initial_delay_seconds, behaviours[each.image].opens_after), each.name)
         for each in containers
         for probe in filter(None, (each.readiness_probe, startup_probe(each)))
     ]
     deadline = owner.spec.progress_deadline_seconds
-    if deadline and max(waits, default=0) > deadline:
+    if deadline and (slow := [name for seconds, name in waits if seconds > deadline]):
         yield ManifestFinding(
             ROLLOUT_DEADLINE_EXCEEDED,
             (
-                f"the pods of {workload.title} need {max(waits):,} seconds to become ready, but "
+                f"the pods of {workload.title} need {max(waits)[0]:,} seconds to become ready, but "
                 f"progressDeadlineSeconds is {deadline:,}: kubectl rollout status fails with "
                 "ProgressDeadlineExceeded",
             ),
             "raise progressDeadlineSeconds",
+            triggers=(f"container {name}" for name in slow),
             about=kind_and_key_of(owner),
             experiment=Experiment(
                 deployment_slow_start_meets_progress_deadline,
@@ -185,7 +235,7 @@ def _check_progress_deadline(
 
 
 def check_kubelet_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Report the first container of each workload that the model's kubelet refuses to create."""
+    """Report each container that the model's kubelet refuses to create."""
     for workload in all_pod_sources(manifests):
         for path, container in containers_of(workload):
             if container.image and not is_valid_image_name(container.image):
@@ -217,7 +267,6 @@ def check_kubelet_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
                     says=ExpectedName(reason),
                 ),
             )
-            break
 
 
 FINDING_TYPES = (

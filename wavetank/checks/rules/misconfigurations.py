@@ -251,6 +251,7 @@ def _check_autoscaler_surge(
         Severity.WARNING,
         assumes=(Assumption.BEHAVIOUR,),
         about=kind_and_key_of(scaler),
+        triggers=non_cpu,
         experiment=Experiment(
             hpa_does_not_scale_up_at_low_load,
             (owner, scaler),

@@ -80,7 +80,8 @@ def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
     found = [*merge_similar_findings(_check_dns(manifests))]
     reported = set()
     for service in manifests.of_kind("Service"):
-        for finding in _check_service_reachable(manifests, service):
+        by_port = _check_service_reachable(manifests, service)
+        for finding in merge_similar_findings(((e.weight, e.assumes), e) for e in by_port):
             found.append(finding)
             if finding.weight is Severity.WRONG:
                 reported.add(key_of(service))
@@ -161,7 +162,8 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             )
         else:
             continue
-        yield blamed.policies, _attribute_to_policy(evolve(finding, subject=""), blamed)
+        finding = evolve(finding, subject="", triggers=[workload.kind_and_key])
+        yield blamed.policies, _attribute_to_policy(finding, blamed)
 
 
 def _suggest_dns_fix(manifests: Manifests, source: Peer) -> tuple[str, str]:
@@ -267,10 +269,16 @@ def _check_calls(
         )
         if call.is_imported and _is_call_of_other_workload(manifests, call, service, ports[0]):
             finding = evolve(finding, weight=Severity.NOTE, experiment=None)
-        finding = evolve(
-            finding, subject=f"{call.caller.kind_and_key} to Service {key_of(service)}"
-        )
-        yield (call.caller.title, key_of(service)), _attribute_to_policy(finding, denial)
+        yield _as_blocked_call(finding, service, denial)
+
+
+def _as_blocked_call(
+    finding: ManifestFinding, service: Service, denial: PolicyDenial
+) -> tuple[str, ManifestFinding]:
+    """Return the key for merging, and the caller's finding as one about the policy."""
+    subject = f"{finding.mentions[0]} to Service {key_of(service)}"
+    finding = evolve(finding, subject=subject, triggers=[f"{subject} port {denial.port}"])
+    return subject, _attribute_to_policy(finding, denial)
 
 
 def _calls_to_check(manifests: Manifests) -> Iterator[NetworkCall]:
@@ -302,11 +310,7 @@ def _check_calls_to_operator_pods(manifests: Manifests) -> Iterator[tuple[object
             finding = report_failed_call(
                 manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, False, None
             )
-            subject = f"{call.caller.kind_and_key} to Service {key_of(service)}"
-            yield (
-                subject,
-                _attribute_to_policy(evolve(finding, subject=subject, assumes=()), denial),
-            )
+            yield _as_blocked_call(evolve(finding, assumes=()), service, denial)
 
 
 def _find_operator_pod_denial(
@@ -369,6 +373,7 @@ def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator
         is_monitoring_name(service.metadata.name)
         or all(is_monitoring_name(each.name) for each in ports)
     )
+    errors = []
     for port, (target, denial) in closed if is_needed else ():
         remark, fix = _suggest_policy_fix(
             manifests, network_policy.UNKNOWN_PEER, port, target, denial
@@ -377,20 +382,24 @@ def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator
             finding = _report_unreachable_service(
                 manifests, service, port, "any client", remark, fix, Severity.WRONG
             )
-            yield _with_caller(manifests, finding, service, port)
-            return
-    for port, (_, denial) in closed[:1]:
+            errors.append(_with_caller(manifests, finding, service, port))
+    if errors:
+        yield from errors
+        return
+    for port, (_, denial) in closed:
         fix = f"allow port {denial.port}, or remove it from the Service"
         severity = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
         yield _report_unreachable_service(manifests, service, port, "any client", "", fix, severity)
-    for port, client, client_name in _exposed_ports(manifests, service):
-        if _find_denial(manifests, client, service, port):
-            fix = f"add an ingress rule for {client_name}"
-            yield _report_unreachable_service(
-                manifests, service, port, client_name, "", fix, Severity.WARNING, client
-            )
-            return
-    if not closed:
+    exposed = _exposed_ports(manifests, service)
+    denied = [
+        (p, peer, name) for p, peer, name in exposed if _find_denial(manifests, peer, service, p)
+    ]
+    for port, client, client_name in denied:
+        fix = f"add an ingress rule for {client_name}"
+        yield _report_unreachable_service(
+            manifests, service, port, client_name, "", fix, Severity.WARNING, client
+        )
+    if not (closed or denied):
         yield from _check_misspelt_clients(manifests, service)
 
 

@@ -9,7 +9,7 @@ from itertools import combinations
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.call_graph import is_monitoring_name
+from wavetank.checks.call_graph import is_monitoring_name, merge_similar_findings
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -82,13 +82,13 @@ def check_container_port_conflicts(manifests: Manifests) -> Iterator[ManifestFin
                     _ports_from_env_vars(second) | second_ports,
                 )
             is_duplicate = evolve(first, name=second.name) == second
-            for port in sorted(first_ports.keys() & second_ports.keys())[:1]:
+            for port in sorted(first_ports.keys() & second_ports.keys()):
                 is_certain = is_duplicate or (first_ports[port] and second_ports[port])
                 if is_certain or port not in found:
                     found[port] = _report_port_conflict(
                         workload, first, second, path, port[0], is_certain
                     )
-        yield from found.values()
+        yield from merge_similar_findings(((e.field_path, e.weight), e) for e in found.values())
 
 
 def _ports_from_env_vars(container: Container) -> dict[PortAndProtocol, bool]:
@@ -245,6 +245,7 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
             "change one of the ports, or give the two workloads separate nodes",
             Severity.WRONG if is_certain else Severity.WARNING,
             subject=f"port {shared[0]}",
+            triggers=(f"port {each} of {daemon.kind_and_key}" for each in shared),
             mentions=(daemon.kind_and_key,),
             assumes=Assumption.NODES.unless(is_certain),
             about=kind_and_key_of(other.template_of),

@@ -6,7 +6,8 @@ input must have its nodes.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from attrs import evolve
@@ -15,6 +16,7 @@ from wavetank.checks.experiment import Experiment, fair_rounds, rollout_action, 
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.reproduction import reproduce_finding
+from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.pod_intent import long_running_pods_are_not_preempted
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import AdmissionPolicy
@@ -22,9 +24,10 @@ from wavetank.manifests.inventory.container_settings import pod_spec_path
 from wavetank.manifests.inventory.placeholders import generate_pod_classes
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.batch import CronJob, Job
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.meta import ObjectMeta, controller_of
+from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Apply
 from wavetank.model.interface import Action
@@ -66,12 +69,15 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
     ]
     suspects.sort(key=lambda w: (w.kind == "Deployment", -effective_requests(w.spec).get("cpu", 0)))
     for workload in suspects[:MAX_EXPERIMENTS]:
-        finding = reproduce_finding(_build_preemption_finding(workload, servers), config)
+        suspected = _build_preemption_finding(workload, specs[workload.title].priority, servers)
+        finding = reproduce_finding(suspected, config)
         if finding.shown is not None:
             yield evolve(finding, story=(f"{finding.story[0]}: {finding.shown.evidence[0]}",))
 
 
-def _build_preemption_finding(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding:
+def _build_preemption_finding(
+    workload: Workload, priority: int, servers: Sequence[Workload]
+) -> ManifestFinding:
     owner, settings = workload.template_of, dict[str, Any]()
     action: Action
     if workload.kind == "Deployment":
@@ -93,8 +99,32 @@ def _build_preemption_finding(workload: Workload, servers: Sequence[Workload]) -
             (step_from_actions(action), *fair_rounds(3)),
             settings=settings,
             whole=True,
+            triggers=partial(
+                _preempted_workloads, is_surge=workload.kind == "Deployment", priority=priority
+            ),
         ),
     )
+
+
+def victim_trigger(owner: str, labels: Mapping[str, str]) -> str:
+    """Name a preempted pod by its owner's title, without the hash that each rollout changes."""
+    suffix = f"-{labels.get('pod-template-hash')}"
+    if owner.startswith("ReplicaSet ") and owner.endswith(suffix):
+        owner = owner.removesuffix(suffix).replace("ReplicaSet", "Deployment", 1)
+    return f"preempts {owner}"
+
+
+def _preempted_workloads(
+    initial: ControlPlane, plane: ControlPlane, is_surge: bool, priority: int
+) -> Iterator[str]:
+    """Yield a trigger for each pod below ``priority`` that is gone. Only preemption removes one."""
+    remaining = {pod.metadata.uid for pod in plane.objects(Pod.kind) if is_active(pod)}
+    for pod in filter(is_active, initial.objects(Pod.kind)):
+        meta, owner = pod.metadata, controller_of(pod)
+        if 0 <= pod.spec.priority < priority and meta.uid not in remaining:
+            kind, name = (owner.kind, owner.name) if owner else (pod.kind, meta.name)
+            title = format_object_name(kind, meta.namespace, name)
+            yield "surge pod " * is_surge + victim_trigger(title, meta.labels)
 
 
 FINDING_TYPES = (POD_PREEMPTION,)

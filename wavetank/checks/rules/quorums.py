@@ -182,6 +182,7 @@ def _report_quorum_deadlock(
             publish_advice,
             Severity.WRONG if is_declared else Severity.WARNING,
             mentions=(workload.kind_and_key,),
+            triggers=[workload.kind_and_key],
             assumes=Assumption.BEHAVIOUR.unless(is_declared),
             about=kind_and_key_of(headless[0]),
             field_path="spec.publishNotReadyAddresses",

@@ -55,6 +55,7 @@ def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, Mani
             warning.fix or DEFAULT_WARNING_FIXES.get(warning.id, ""),
             Severity.NOTE if warning.id == UNCHECKED_PATTERN.id else Severity.WARNING,
             subject=re.sub(r"\[\d+]", "", place.path),
+            triggers=filter(None, [warning.key]),
             about=title,
             place=evolve(place, template=owner.template),
         )

@@ -315,6 +315,7 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "point the backend at an existing Service and one of its ports",
                 severity,
                 subject=f"Service {namespace}/{name}",
+                triggers=[f"Service {namespace}/{name}" + f" port {port}" * bool(service)],
                 missing="" if service else f"Service {namespace}/{name}",
                 assumes=Assumption.STRICT_INGRESS.unless(
                     service is None

@@ -25,6 +25,7 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
     max_unavailable_advice,
 )
+from wavetank.checks.triggers import SCHEDULING_TRIGGER
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -162,6 +163,7 @@ def _check_surge_capacity(
             f"{max_unavailable_advice(workload.replicas)}, or add a node that fits the surge pod",
             about_nodes=True,
             blames=_host_port_fields(workload),
+            triggers=[SCHEDULING_TRIGGER],
             about=kind_and_key_of(workload.template_of),
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
@@ -198,6 +200,7 @@ def check_daemon_set_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "set maxSurge: 0 and maxUnavailable: 1",
                 about=kind_and_key_of(owner),
                 blames=port_fields,
+                triggers=port_fields,
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (owner,),

@@ -18,7 +18,7 @@ from wavetank.checks.rules.affinity_terms import AFFINITY_UNSATISFIABLE, check_a
 from wavetank.checks.rules.dependencies import workloads_without_claims
 from wavetank.checks.rules.operations import PODS_UNSCHEDULABLE
 from wavetank.checks.rules.port_clashes import check_host_ports
-from wavetank.checks.rules.preemption import AVOID_PREEMPTION_ADVICE, POD_PREEMPTION
+from wavetank.checks.rules.preemption import AVOID_PREEMPTION_ADVICE, POD_PREEMPTION, victim_trigger
 from wavetank.checks.rules.rollouts import check_rollouts
 from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.invariants.feasibility import (
@@ -134,13 +134,14 @@ def _report_preemption(
     manifests: Manifests, steps: Sequence[PlacementStep]
 ) -> Iterator[ManifestFinding]:
     """Yield one warning for each workload that preempts. Victims precede their preemptor."""
-    by_preemptor: dict[str, list[str]] = {}
+    by_preemptor: dict[str, list[PlacementStep]] = {}
     for index, step in enumerate(steps):
         if step.count < 0 and step.group.spec.priority >= 0:
             later = (s for s in steps[index:] if s.count > 0 and s.node == step.node)
-            by_preemptor.setdefault(next(later, step).group.name, []).append(step.pod)
+            by_preemptor.setdefault(next(later, step).group.name, []).append(step)
     objects = {each.title: kind_and_key_of(each.template_of) for each in all_pod_sources(manifests)}
-    for title, victims in by_preemptor.items():
+    for title, removals in by_preemptor.items():
+        victims = [each.pod for each in removals]
         yield ManifestFinding(
             POD_PREEMPTION,
             (
@@ -152,6 +153,7 @@ def _report_preemption(
             else AVOID_PREEMPTION_ADVICE,
             Severity.WARNING,
             about=objects.get(title, ""),
+            triggers=(victim_trigger(each.group.name, each.group.labels) for each in removals),
         )
 
 
@@ -189,12 +191,15 @@ def _report_infeasible(
             suggestion = HONOR_TAINTS_ADVICE
     for reasons in (answer.reasons, *answer.further):
         titles = (title for each in reasons for title in facts_of(each).objects)
+        workloads = tuple(dict.fromkeys(names.get(each, each) for each in titles))
+        cause = "capacity" if is_capacity_shortage(reasons) else "constraints"
         yield ManifestFinding(
             PODS_UNSCHEDULABLE,
             format_infeasibility_reasons(reasons),
             REDUCE_DEMAND_ADVICE if is_capacity_shortage(reasons) else suggestion,
             about_nodes=True,
-            mentions=tuple(dict.fromkeys(names.get(each, each) for each in titles)),
+            mentions=workloads,
+            triggers=[f"{cause} for {each}" for each in workloads] or [cause],
         )
 
 

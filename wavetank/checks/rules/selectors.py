@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -39,7 +40,9 @@ SERVICE_SELECTS_WRONG_PODS = FindingType(
 def check_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for workloads and Services that select unrelated pods."""
     yield from _check_workload_overlap(manifests)
-    yield from _check_service_overlap(manifests)
+    yield from merge_similar_findings(
+        ((e.about, e.assumes), e) for e in _check_service_overlap(manifests)
+    )
 
 
 def _selected_codeployed_workloads(manifests: Manifests, obj: Any) -> list[Workload]:
@@ -121,6 +124,7 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "add a label to the selector that only the pods with the port have",
                     Severity.WARNING,
                     subject=without_port[0].kind_and_key,
+                    triggers=(f"{each.kind_and_key} port {target}" for each in without_port),
                     assumes=Assumption.PORTS.unless(
                         _runs_different_program(with_port[0], without_port[0])
                     ),
@@ -129,7 +133,6 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                         service, port, with_port[0], without_port[0]
                     ),
                 )
-                break
 
 
 FINDING_TYPES = (SELECTOR_OVERLAP, SERVICE_SELECTS_WRONG_PODS)

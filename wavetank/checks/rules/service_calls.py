@@ -122,7 +122,8 @@ def _check_call(manifests: Manifests, call: NetworkCall) -> Iterator[ManifestFin
             yield from _check_call(manifests, call)
     else:
         yield from _check_pod_dns_name(manifests, call, service)
-        yield from _check_port(manifests, call, service)
+        for finding in _check_port(manifests, call, service):
+            yield evolve(finding, triggers=[str(call.address)])
         serving = selected_workloads(manifests, service)
         is_idle = all(not w.replicas and not w.scaled_by and w.kind != "DaemonSet" for w in serving)
         if serving and is_idle and not call.in_file and not manifests.may_make_more_pods:

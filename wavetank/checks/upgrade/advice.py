@@ -104,7 +104,8 @@ _REMOVAL_EFFECTS = {
 def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> ManifestFinding:
     """Return the finding for a rejected request, with the field that has changed."""
     entry, facts, severity = change.entry, facts_of(evidence), Severity.WRONG
-    path = next((each.field for each in getattr(facts.details, "causes", ())), "")
+    fields = [each.field for each in getattr(facts.details, "causes", ())]
+    path = next(iter(fields), "")
     is_quota = FailureReason.QUOTA in facts.reasons
     explanation = [f"{upgrade.command} fails: {evidence}"]
     fix = "raise the quota" if is_quota else "change the object so that it is admitted"
@@ -131,7 +132,9 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
                 f"{field_path} changes from {_format_field_value(a)} to {_format_field_value(b)}"
                 for field_path, a, b in differences[:3]
             ]
-        path = differences[0][0] if differences else path
+        if differences:
+            fields = [*(each[0] for each in differences), *(e for e in fields if e != path)]
+            path = fields[0]
         # The only difference is that a claim without a class now names one.
         if [each[:2] for each in differences] == [("spec.storageClassName", None)]:
             severity = Severity.WARNING
@@ -159,6 +162,8 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
         about=entry.name,
         field_path=path,
         subject=re.sub(r"\[\d+]", "", path),
+        triggers=[re.sub(r"\[\d+]", "", each) for each in fields if each and not is_quota]
+        or ["quota" if is_quota else "admission"],
         fixes=fixes,
         is_conditional=severity is Severity.WARNING,
     )
@@ -340,6 +345,7 @@ def _check_deleted_service_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
                 explanation,
                 fix,
                 about=removed.name,
+                triggers=["deletion"],
                 place=removed.place,
             )
 
@@ -364,6 +370,7 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
                     ),
                     f"keep the {each.kind} for one more release",
                     about=kind_and_key_of(service),
+                    triggers=[f"deletion of {each.title}"],
                 )
 
 

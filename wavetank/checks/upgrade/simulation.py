@@ -274,7 +274,7 @@ class _UpgradeSimulation:
             f"Pod {key_of(change.entry.obj)}"
         ):
             reported_services.add(service)
-            yield _finding_with_trace(
+            found = _finding_with_trace(
                 run,
                 types.UPGRADE_OUTAGE.id,
                 service,
@@ -282,6 +282,7 @@ class _UpgradeSimulation:
                 "lack, before any other pod of the Service is ready",
                 "keep the workload's name, or keep the old workload for one more release",
             )
+            yield evolve(found, triggers=[f"deletion of {change.entry.name}"])
 
     def _check_removals(self) -> Iterator[ManifestFinding]:
         if not self.upgrade.deleted:
@@ -296,7 +297,7 @@ class _UpgradeSimulation:
             found = _finding_with_trace(
                 run, types.UPGRADE_REMOVES_USED_OBJECT.id, change.entry.name, effect, fix
             )
-            yield evolve(found, place=change.entry.place)
+            yield evolve(found, place=change.entry.place, triggers=["deletion"])
 
     def _check_rollouts(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
         run = self._start("upgrade_rollouts_complete")
@@ -408,4 +409,5 @@ def _finding_with_trace(
         happened=_summarize_upgrade_run(run),
         field_path=path,
         subject=path.partition("[")[0],
+        reasons=reasons_in(run.findings[0].evidence),
     )
