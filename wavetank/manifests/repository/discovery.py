@@ -13,22 +13,18 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
-from wavetank.manifests.confinement import LINK_LEAVES_REPOSITORY, Confinement, OutsideRepository
+from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.documents import Document
-from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
+from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.files import read_manifest_texts
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.repository.archives_and_submodules import (
-    empty_submodules,
-    packaged_chart_name,
-)
 from wavetank.manifests.repository.contents import (
     VALUES_FIX_HINT,
     WORKLOAD_KINDS,
     Release,
     Repository,
 )
-from wavetank.manifests.repository.deployers import collect_deployed_releases, is_deployer
+from wavetank.manifests.repository.deployers import collect_deployed_releases
 from wavetank.manifests.repository.grouping import (
     RootRelease,
     group_roots,
@@ -36,54 +32,27 @@ from wavetank.manifests.repository.grouping import (
     merge_into_release,
 )
 from wavetank.manifests.repository.helm import (
-    DOCUMENTATION_TEMPLATE,
     is_manifest_file,
-    is_part_of_chart,
     local_dependencies,
     render_chart,
     with_complete_image_refs,
 )
+from wavetank.manifests.repository.input_files import InputFiles, is_below_marker_dir
 from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES, KustomizeBuild
-from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered_file_release
+from wavetank.manifests.repository.plain_files import parse_text, read_file
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.repository.samples import with_samples_unapplied
-from wavetank.manifests.repository.setup_steps import (
-    DOCUMENTATION_FILE,
-    SETUP_FILE,
-    embedded_objects,
-    objects_created_by_script,
-)
 from wavetank.manifests.repository.substitution import substitute_known_variables
 from wavetank.manifests.repository.workspace import BaseEvidence, ReleaseDraft, Workspace
-from wavetank.manifests.unread import UnreadInput, UnreadReason
+from wavetank.manifests.unread import UnreadReason
 
 DEPLOYER_API_PATTERN = re.compile(
     rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)"
 )
-_UNAPPLIED_PATH = re.compile(
-    r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
-    r"|[._]?(archived?|obsolete|deprecated|old|unused|retired|attic|graveyard))(/|$)"
-)
-_EXAMPLE_OR_DOCS_PATH = re.compile(
-    rf"(^|/)(examples|samples|docs?|hack|\.github)(/|$)|{_UNAPPLIED_PATH.pattern}"
-)
-_TEST_DATA_PATH = re.compile(
-    r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
-    r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
-    r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
-)
-_VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _PATCH_FILE_PATH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _JAVA_FRAGMENT_PATH = re.compile(r"(^|/)src/main/(kubernetes|jkube|fabric8)$")
 """Where Quarkus and JKube find the fragments that they merge into generated manifests."""
 _VALUES_FILE_PATH = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
-_OTHER_TOOL_FILE_PATH = re.compile(
-    r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$"
-)
-_SETTINGS_FILE_PATH = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
-_TEMPLATE_FILE = re.compile(
-    r"\.(j2|jinja2?|(tf)?tpl|(go|c)?tmpl|template|erb|envsubst|mustache|hbs|ejs)$|\.ya?ml\.(in|sed)$"
-)
 
 
 def read_repository(
@@ -107,7 +76,7 @@ def read_repository(
     if base:
         base = evolve(base, tree=FileTree(base.tree.replaced, confined.confinement))
     workspace = Workspace(given, confined, renderer, base=base)
-    files = _FilesByRole(workspace)
+    files = InputFiles(workspace)
     for name, path in zip(paths, given, strict=True):
         if only_given and path != "-":
             markers = (
@@ -123,7 +92,8 @@ def read_repository(
         elif tree.is_file(path):
             files.texts.append((name, workspace.text(path)))
     created, texts = files.created_outside(), files.other_texts()
-    roots = files.roots()
+    finder = _RootFinder(files)
+    roots = finder.roots()
     roots = with_samples_unapplied(roots, files.input_dirs) if files.is_project else roots
     found = group_roots(roots)
     is_one_release = len(roots) == 1 and not roots[0].releases[0].name.startswith("directory ")
@@ -133,7 +103,7 @@ def read_repository(
             e,
             created=created,
             is_discovered=is_discovered,
-            unlisted=tuple(files.unlisted),
+            unlisted=tuple(finder.unlisted),
             other_texts=texts,
             is_nested=files.is_nested(roots[0]),
         )
@@ -157,171 +127,19 @@ class _RootCandidate:
     may_deploy: bool
 
 
-class _FilesByRole:
-    """The files of the input by their role. Charts and kustomizations are their marker files."""
+class _RootFinder:
+    """Renders the charts, kustomizations and directories of the input that nothing else uses."""
 
-    def __init__(self, space: Workspace) -> None:
-        self.space, self.real = space, space.tree.resolve
-        self.input_dirs: list[str] = []
-        self.texts: list[tuple[str, str]] = []
-        self.charts: list[str] = []
-        self.kustomizations: list[str] = []
-        self.other_tool_files: list[str] = []
-        self.setup_files: list[str] = []
-        self.unread: list[UnreadInput] = []
+    def __init__(self, files: InputFiles) -> None:
+        self.input, self.space, self.real = files, files.space, files.real
         self.unlisted: list[Document] = []
         self.used_by_builds: set[str] = set()
-        self.visited: set[str] = set()
         self.dependencies: set[str] = set()
         self.templates: set[str] = set()
 
-    def add_marker(self, path: str) -> bool:
-        """Add a file if it marks a chart or a kustomization, and return whether it does."""
-        name = os.path.basename(path)
-        if name == "Chart.yaml":
-            self.charts.append(path)
-        elif name in KUSTOMIZATION_FILE_NAMES:
-            with suppress(BadInput):
-                if is_deployer(self.space.settings(path)):
-                    return False
-            if os.path.dirname(path) not in map(os.path.dirname, self.kustomizations):
-                self.kustomizations.append(path)
-        return name == "Chart.yaml" or name in KUSTOMIZATION_FILE_NAMES
-
-    def add_directory(self, top: str) -> None:
-        """Add the files below a directory."""
-        self.input_dirs.append(top)
-        found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self._includes)]
-        # The charts' directories: each path without "Chart.yaml".
-        charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
-        self.setup_files += sorted(path for path, _ in found if SETUP_FILE.search(path))
-        for path, problem in sorted(found):
-            if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
-                continue
-            is_foreign = _OTHER_TOOL_FILE_PATH.search(f"/{path}") or (
-                _TEMPLATE_FILE.search(path) and not DOCUMENTATION_TEMPLATE.search(path)
-            )
-            if path.endswith(".tgz") and self._includes(path):
-                self._add_archive(path, charts)
-            is_input = (
-                problem
-                or is_foreign
-                or path.endswith((*MANIFEST_SUFFIXES, *KUSTOMIZATION_FILE_NAMES))
-            )
-            if not is_input and path.lower().endswith(MANIFEST_SUFFIXES):
-                self._leave_out(path, "kubectl reads only lower-case file extensions")
-            if not is_input or os.path.abspath(path) in self.visited or not self._includes(path):
-                continue
-            self.visited.add(os.path.abspath(path))
-            if problem:
-                error = BadInput(f"{path}: cannot be read: {problem}")
-                is_outside = problem == LINK_LEAVES_REPOSITORY
-                unread = UnreadInput.of_error(
-                    path, OutsideRepository(path) if is_outside else error
-                )
-                if self.is_project and not (
-                    path.endswith(MANIFEST_SUFFIXES) or os.path.exists(path)
-                ):
-                    fix = "create the link's target, or --exclude it"  # such as a build's output
-                    unread = evolve(unread, obstacle=UnreadReason.FAILED, fix=fix)
-                self.unread.append(unread)
-            elif not self.add_marker(path):
-                (self.other_tool_files if is_foreign else self.space.files).append(path)
-        for path in filter(self._includes, empty_submodules(self.space, top)):
-            fix = "run `git submodule update --init`, or --exclude it"
-            place = SourceLocation(path, 1, 1)
-            self.unread.append(
-                UnreadInput(f"submodule {path}", "it is not checked out", place, fix)
-            )
-
-    def _add_archive(self, path: str, charts: Sequence[str]) -> None:
-        name = packaged_chart_name(self._content(path))
-        if any(name == os.path.basename(self.real(each or ".")) for each in charts):
-            self._leave_out(path, "it is a package of a chart whose source is checked")
-        elif name:
-            place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
-            self.unread.append(UnreadInput(f"chart {path}", "it is packaged", place, fix))
-
-    def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
-        """Return the script or the instructions that create an object, by its kind and name."""
-        charts = {os.path.basename(os.path.dirname(self.real(each))) for each in self.charts}
-        for marker in self.charts:
-            with suppress(BadInput):
-                charts.add(self.space.settings(marker).get("name"))
-        return {
-            key: SourceLocation(path, 1, 1)
-            for path in sorted(
-                self.setup_files, key=lambda each: not DOCUMENTATION_FILE.search(each)
-            )
-            for text in (self._content(path).decode(errors="replace"),)
-            for key in (*objects_created_by_script(text, charts), *embedded_objects(path, text))
-        }
-
-    def other_texts(self) -> dict[str, str]:
-        """Return the scripts, the unrendered templates and the main README."""
-        return {
-            path: self._content(path).decode(errors="replace")
-            for path in (*self.setup_files, *self.other_tool_files)
-            if not DOCUMENTATION_FILE.search(path)
-            or ("readme" in path.lower() and self._is_input_dir(os.path.dirname(path) or "."))
-        }
-
-    def _includes(self, path: str) -> bool:
-        is_vendor = os.path.basename(path) == "vendor" and not self._is_input_dir(path)
-        if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
-            self._leave_out(os.path.normpath(path), "it holds vendored libraries", "path")
-            return False
-        if is_excluded := self.space.excludes(path):
-            self._leave_out(os.path.normpath(path), "it is excluded", "path")
-        return not is_excluded
-
-    def _leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:
-        found = UnreadInput(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
-        self.unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
-
-    @property
-    def is_project(self) -> bool:
-        """Whether the user gave the root of a repository."""
-        return any(os.path.exists(f"{top}/.git") for top in self.input_dirs)
-
-    def is_nested(self, root: RootRelease) -> bool:
-        """Return whether it was found inside a repository, and not named by the user."""
-        is_values = self.space.tree.is_file(root.path)
-        folder = (os.path.dirname(root.path) or ".") if is_values else root.path
-        return self.is_project and not self._is_input_dir(folder)
-
-    def _is_input_dir(self, folder: str) -> bool:
-        return self.real(folder) in map(self.real, self.input_dirs)
-
-    def _is_example_or_test(self, folder: str) -> bool:
-        """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
-        if not (self.is_project or self.charts or self.kustomizations):
-            return False
-        return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self._is_test_data(folder)
-
-    def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
-        return all(pattern.search(os.path.relpath(folder, top)) for top in self.input_dirs)
-
-    def _is_test_data(self, folder: str) -> bool:
-        """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
-        has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
-        is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
-        return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
-
-    def _is_unapplied(self, folder: str) -> bool:
-        return self._is_test_data(folder) or (
-            self.is_project and self._is_in(_UNAPPLIED_PATH, folder)
-        )
-
     def _finish(self, draft: ReleaseDraft, path: str) -> tuple[Release]:
-        release = evolve(draft.finish(), is_unapplied=self._is_unapplied(path))
+        release = evolve(draft.finish(), is_unapplied=self.input.is_unapplied(path))
         return (release.as_partial() if release.is_unapplied else release,)
-
-    def _content(self, path: str) -> bytes:
-        try:
-            return self.space.tree.read(path)
-        except BadInput:  # it is reported when its release is rendered
-            return b""
 
     def roots(self) -> list[RootRelease]:
         """Render all roots. Those that may deploy others come first, to save rendering those."""
@@ -330,7 +148,7 @@ class _FilesByRole:
             key=lambda c: (not c.may_deploy, not self._looks_like_entry_point(c), c.path.count("/"))
         )
         candidates.sort(
-            key=lambda c: _is_below_marker_dir(self.real(c.path), list(self.dependencies))
+            key=lambda c: is_below_marker_dir(self.real(c.path), list(self.dependencies))
         )
         # For each candidate: its unused markers, its roots, and the files that it deploys.
         done: dict[_RootCandidate, tuple[list[str], list[RootRelease], set[str]]] = {}
@@ -360,8 +178,8 @@ class _FilesByRole:
         found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
         found = self._without_copies(found)
         used = self.used_by_builds.union(*(used for _, _, used in done.values()))
-        rest = merge_into_release("other files", list(self._foreign_files(used)))
-        unused = (e for e in self.unread if e.message or self.real(e.place.file) not in used)
+        rest = merge_into_release("other files", list(self.input.foreign_files(used)))
+        unused = (e for e in self.input.unread if e.message or self.real(e.place.file) not in used)
         # Nothing says where these would be installed, so they excuse no missing object.
         unread = tuple(evolve(e, is_invalid=True) for e in dict.fromkeys((*unused, *rest.unread)))
         if not found:
@@ -371,7 +189,9 @@ class _FilesByRole:
 
     def _without_copies(self, roots: list[RootRelease]) -> list[RootRelease]:
         """Read a directory once if its chart and its kustomization render the same objects."""
-        both = {*map(os.path.dirname, self.charts)} & {*map(os.path.dirname, self.kustomizations)}
+        both = {*map(os.path.dirname, self.input.charts)} & {
+            *map(os.path.dirname, self.input.kustomizations)
+        }
         in_both = [each for each in roots if each.path in {folder or "." for folder in both}]
         for root in reversed(in_both):  # of two equals, the kustomization has the exact locations
             own, *deployed = root.releases
@@ -385,34 +205,14 @@ class _FilesByRole:
     def _looks_like_entry_point(self, candidate: _RootCandidate) -> bool:
         return bool(re.search(r"flux|cluster|bootstrap|root", candidate.path))
 
-    def _foreign_files(self, used: set[str]) -> Iterator[Release]:
-        for path in (each for each in self.other_tool_files if self.real(each) not in used):
-            content = self._content(path)
-            if _OTHER_TOOL_FILE_PATH.search(f"/{path}"):
-                inputs = content, *map(self._content, self._inputs_of(path, content))
-                yield unrendered_file_release(
-                    path, "Jsonnet, Helmfile and Fleet are not rendered", inputs
-                )
-            elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
-                yield unrendered_file_release(
-                    path, "an unrendered template, not a manifest", content
-                )
-
-    def _inputs_of(self, path: str, content: bytes) -> Iterator[str]:
-        """Yield the files that another tool may read with this one, such as its values."""
-        folder = os.path.dirname(path).removesuffix("helmfile.d")
-        named = set(map(os.fsdecode, re.findall(rb"[\w.-]+", content)))
-        for each in (*self.space.files, *self.other_tool_files):
-            is_near = each.startswith(folder) and _SETTINGS_FILE_PATH.search(each[len(folder) :])
-            if is_near or os.path.basename(each) in named:
-                yield each
-
     def _draft(self, kind: str, marker: str) -> ReleaseDraft:
         name = f"{kind} {os.path.dirname(marker) or '.'}"
         return ReleaseDraft(self.space, name, SourceLocation(marker, 1, 1))
 
     def _kustomizations(self) -> Iterator[_RootCandidate]:
-        drafts = {marker: self._draft("kustomization", marker) for marker in self.kustomizations}
+        drafts = {
+            marker: self._draft("kustomization", marker) for marker in self.input.kustomizations
+        }
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
             with draft.attempt():
@@ -420,15 +220,15 @@ class _FilesByRole:
             self.used_by_builds |= draft.used - {self.real(marker)}
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
-            real, is_example = self.real(marker), self._is_example_or_test(folder)
+            real, is_example = self.real(marker), self.input.is_example_or_test(folder)
             is_base = any(
-                is_example or not self._is_example_or_test(os.path.dirname(other) or ".")
+                is_example or not self.input.is_example_or_test(os.path.dirname(other) or ".")
                 for other, user in drafts.items()
                 if real in user.used and self.real(other) not in draft.used  # a cycle has no root
             )
             if not draft.unread and self.space.settings(marker).get("kind") == "Component":
-                self._leave_out(marker, "no kustomization uses this component")
-            elif not is_base or self._is_input_dir(folder):
+                self.input.leave_out(marker, "no kustomization uses this component")
+            elif not is_base or self.input.is_input_dir(folder):
                 deploys = any(
                     DEPLOYER_API_PATTERN.search(e) for e in draft.inputs if isinstance(e, bytes)
                 )
@@ -440,41 +240,44 @@ class _FilesByRole:
             draft.namespace = self.space.settings(markers[0]).get("namespace")
             draft.add(KustomizeBuild(draft, folder).run())
         has_namespace = any(each.get("metadata.namespace") for each in draft.documents)
-        is_separate = self._is_example_or_test(folder) or not (
-            has_namespace or self._is_input_dir(folder)
+        is_separate = self.input.is_example_or_test(folder) or not (
+            has_namespace or self.input.is_input_dir(folder)
         )
         return [
             RootRelease(
-                folder, self._finish(draft, folder), is_separate, not self._is_input_dir(folder)
+                folder,
+                self._finish(draft, folder),
+                is_separate,
+                not self.input.is_input_dir(folder),
             )
         ]
 
     def _charts(self) -> Iterator[_RootCandidate]:
         workspace, parts = self.space, self.dependencies
-        for marker in self.charts:
+        for marker in self.input.charts:
             with suppress(BadInput, NotRendered):  # it is reported when the chart is rendered
                 local = local_dependencies(workspace, os.path.dirname(marker) or ".")
                 parts |= {self.real(f"{each}/Chart.yaml") for each in local.values()}
                 if workspace.settings(marker).get("type") == "library":
                     workspace.passed_over.append(f"{marker}: a library chart has no objects")
                     self.used_by_builds.add(self.real(marker))
-        for marker in self.charts:
+        for marker in self.input.charts:
             folder, real = os.path.dirname(marker) or ".", self.real(marker)
             if real in self.used_by_builds:
                 continue
             files = [path for path, _ in workspace.tree.walk(folder)]
-            templates = b"".join(self._content(p) for p in files if "/templates/" in p)
+            templates = b"".join(self.input.content(p) for p in files if "/templates/" in p)
             deploys = bool(DEPLOYER_API_PATTERN.search(templates))
             options = workspace.renderer.options.values
             given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
             variants = [
                 os.path.normpath(path)
                 for path in files
-                if not given and os.path.abspath(marker) in self.visited
+                if not given and os.path.abspath(marker) in self.input.visited
                 if _VALUES_FILE_PATH.fullmatch(path[len(folder) + 1 :])
                 if not re.search("schema|secret|sops", os.path.basename(path))
                 if os.fsencode(f'{os.path.basename(path)}"') not in templates  # as in Files.Get
-                if self._includes(path)
+                if self.input.includes(path)
             ]
             variants = [each for each in variants if not is_manifest_file(workspace, each)]
             for each in variants:
@@ -500,7 +303,7 @@ class _FilesByRole:
         folder = path = os.path.dirname(marker) or "."
         templates_dir = self.real(folder) + "/templates/"
         # A chart that others name by its registry is published, and so installed alone too.
-        is_part = self.real(marker) in self.dependencies and not self._is_input_dir(folder)
+        is_part = self.real(marker) in self.dependencies and not self.input.is_input_dir(folder)
         if is_part and any(each.startswith(templates_dir) for each in self.templates):
             return []  # it was checked as a dependency
         draft = self._draft("chart", marker)
@@ -521,36 +324,38 @@ class _FilesByRole:
                 raise NotRendered(
                     "it renders no objects", VALUES_FIX_HINT, UnreadReason.UNAVAILABLE
                 )
-        return [RootRelease(path, self._finish(draft, path), not self._is_input_dir(folder))]
+        return [RootRelease(path, self._finish(draft, path), not self.input.is_input_dir(folder))]
 
     def _directories(self) -> Iterator[_RootCandidate]:
         folders: dict[str, list[str]] = {}
-        built = {self.real(os.path.dirname(each) or ".") for each in self.kustomizations}
+        built = {self.real(os.path.dirname(each) or ".") for each in self.input.kustomizations}
         for path in self.space.files:
             folder = os.path.dirname(path) or "."
             if self.real(path) in self.used_by_builds:
                 continue
-            is_patch = _PATCH_FILE_PATH.search(path) and _is_below_marker_dir(
-                folder, self.kustomizations
+            is_patch = _PATCH_FILE_PATH.search(path) and is_below_marker_dir(
+                folder, self.input.kustomizations
             )
             if (is_patch or self.real(folder) in built) and not DEPLOYER_API_PATTERN.search(
-                self._content(path)
+                self.input.content(path)
             ):
                 found = read_file(self.space, path)
                 if found.documents or found.unread:
-                    self._leave_out(path, "no kustomization lists it")
+                    self.input.leave_out(path, "no kustomization lists it")
                     self.unlisted += found.documents
             else:
-                folders.setdefault("" if self._is_input_dir(folder) else folder, []).append(path)
+                folders.setdefault("" if self.input.is_input_dir(folder) else folder, []).append(
+                    path
+                )
         named = folders.pop("", [])
-        if self.texts:  # what the user names is always read
+        if self.input.texts:  # what the user names is always read
             yield _RootCandidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
-        elif len(self.input_dirs) == 1 and self._has_bundles(named):
-            folders[self.input_dirs[0]] = named
+        elif len(self.input.input_dirs) == 1 and self._has_bundles(named):
+            folders[self.input.input_dirs[0]] = named
         elif named:
-            yield _RootCandidate(self.input_dirs[0], tuple(named), self._read_named, True)
+            yield _RootCandidate(self.input.input_dirs[0], tuple(named), self._read_named, True)
         for folder, files in folders.items():
-            deploys = any(DEPLOYER_API_PATTERN.search(self._content(path)) for path in files)
+            deploys = any(DEPLOYER_API_PATTERN.search(self.input.content(path)) for path in files)
             yield _RootCandidate(
                 folder, tuple(files), partial(self._read_directory, folder), deploys
             )
@@ -562,7 +367,7 @@ class _FilesByRole:
         for path in files:
             documents = read_file(self.space, path).documents
             workloads = {each.key for each in documents if each.kind in (*WORKLOAD_KINDS, "Pod")}
-            repeats = len(workloads & earlier) + repeats * self.is_project
+            repeats = len(workloads & earlier) + repeats * self.input.is_project
             if repeats > 1:
                 return True
             earlier |= workloads
@@ -573,7 +378,7 @@ class _FilesByRole:
         path, variables = self.space.paths[0], self.space.renderer.options.variables
         parts = [
             parse_text(name, substitute_known_variables(text, variables))
-            for name, text in self.texts
+            for name, text in self.input.texts
         ]
         parts += [read_file(self.space, each) for each in files]
         release = evolve(merge_into_release(f"directory {path}", parts), is_literal=not files)
@@ -585,8 +390,10 @@ class _FilesByRole:
         parts = [RootRelease(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
         groups = group_without_conflicts([each for each in parts if each not in common])
-        is_example = self._is_example_or_test(folder) or _is_below_marker_dir(folder, self.charts)
-        is_patch = _is_below_marker_dir(folder, self.kustomizations) or any(
+        is_example = self.input.is_example_or_test(folder) or is_below_marker_dir(
+            folder, self.input.charts
+        )
+        is_patch = is_below_marker_dir(folder, self.input.kustomizations) or any(
             map(_PATCH_FILE_PATH.search, files)
         )
         is_patch |= bool(_JAVA_FRAGMENT_PATH.search(folder))
@@ -607,19 +414,8 @@ class _FilesByRole:
             release = (
                 release.as_partial() if is_example else evolve(release, may_be_partial=is_patch)
             )
-            release = evolve(release, is_unapplied=self._is_unapplied(folder))
+            release = evolve(release, is_unapplied=self.input.is_unapplied(folder))
             roots.append(
-                RootRelease(path, (release,), is_example, project=self._project_of(folder))
+                RootRelease(path, (release,), is_example, project=self.input.project_of(folder))
             )
         return roots
-
-    def _project_of(self, folder: str) -> str:
-        readmes = (p for p in self.setup_files if os.path.basename(p).lower().startswith("readme"))
-        above = (os.path.dirname(each) for each in readmes if _is_below_marker_dir(folder, (each,)))
-        return max(
-            (each for each in above if not self._is_input_dir(each or ".")), key=len, default=""
-        )
-
-
-def _is_below_marker_dir(folder: str, markers: Sequence[str]) -> bool:
-    return any(f"{folder}/".startswith(each[: each.rfind("/") + 1]) for each in markers)

@@ -1,0 +1,253 @@
+"""Lists the files of the input by their role, and recognizes examples and test data."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.confinement import LINK_LEAVES_REPOSITORY, OutsideRepository
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.repository.archives_and_submodules import (
+    empty_submodules,
+    packaged_chart_name,
+)
+from wavetank.manifests.repository.contents import (
+    Release,
+)
+from wavetank.manifests.repository.deployers import is_deployer
+from wavetank.manifests.repository.grouping import (
+    RootRelease,
+)
+from wavetank.manifests.repository.helm import (
+    DOCUMENTATION_TEMPLATE,
+    is_part_of_chart,
+)
+from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES
+from wavetank.manifests.repository.plain_files import unrendered_file_release
+from wavetank.manifests.repository.setup_steps import (
+    DOCUMENTATION_FILE,
+    SETUP_FILE,
+    embedded_objects,
+    objects_created_by_script,
+)
+from wavetank.manifests.repository.workspace import Workspace
+from wavetank.manifests.unread import UnreadInput, UnreadReason
+
+_UNAPPLIED_PATH = re.compile(
+    r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
+    r"|[._]?(archived?|obsolete|deprecated|old|unused|retired|attic|graveyard))(/|$)"
+)
+_EXAMPLE_OR_DOCS_PATH = re.compile(
+    rf"(^|/)(examples|samples|docs?|hack|\.github)(/|$)|{_UNAPPLIED_PATH.pattern}"
+)
+_TEST_DATA_PATH = re.compile(
+    r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
+    r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
+    r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
+)
+_VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
+_OTHER_TOOL_FILE_PATH = re.compile(
+    r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$"
+)
+_SETTINGS_FILE_PATH = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
+_TEMPLATE_FILE = re.compile(
+    r"\.(j2|jinja2?|(tf)?tpl|(go|c)?tmpl|template|erb|envsubst|mustache|hbs|ejs)$|\.ya?ml\.(in|sed)$"
+)
+
+
+class InputFiles:
+    """The files of the input by their role. Charts and kustomizations are their marker files."""
+
+    def __init__(self, space: Workspace) -> None:
+        self.space, self.real = space, space.tree.resolve
+        self.input_dirs: list[str] = []
+        self.texts: list[tuple[str, str]] = []
+        self.charts: list[str] = []
+        self.kustomizations: list[str] = []
+        self.other_tool_files: list[str] = []
+        self.setup_files: list[str] = []
+        self.unread: list[UnreadInput] = []
+        self.visited: set[str] = set()
+
+    def add_marker(self, path: str) -> bool:
+        """Add a file if it marks a chart or a kustomization, and return whether it does."""
+        name = os.path.basename(path)
+        if name == "Chart.yaml":
+            self.charts.append(path)
+        elif name in KUSTOMIZATION_FILE_NAMES:
+            with suppress(BadInput):
+                if is_deployer(self.space.settings(path)):
+                    return False
+            if os.path.dirname(path) not in map(os.path.dirname, self.kustomizations):
+                self.kustomizations.append(path)
+        return name == "Chart.yaml" or name in KUSTOMIZATION_FILE_NAMES
+
+    def add_directory(self, top: str) -> None:
+        """Add the files below a directory."""
+        self.input_dirs.append(top)
+        found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self.includes)]
+        # The charts' directories: each path without "Chart.yaml".
+        charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
+        self.setup_files += sorted(path for path, _ in found if SETUP_FILE.search(path))
+        for path, problem in sorted(found):
+            if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
+                continue
+            is_foreign = _OTHER_TOOL_FILE_PATH.search(f"/{path}") or (
+                _TEMPLATE_FILE.search(path) and not DOCUMENTATION_TEMPLATE.search(path)
+            )
+            if path.endswith(".tgz") and self.includes(path):
+                self._add_archive(path, charts)
+            is_input = (
+                problem
+                or is_foreign
+                or path.endswith((*MANIFEST_SUFFIXES, *KUSTOMIZATION_FILE_NAMES))
+            )
+            if not is_input and path.lower().endswith(MANIFEST_SUFFIXES):
+                self.leave_out(path, "kubectl reads only lower-case file extensions")
+            if not is_input or os.path.abspath(path) in self.visited or not self.includes(path):
+                continue
+            self.visited.add(os.path.abspath(path))
+            if problem:
+                error = BadInput(f"{path}: cannot be read: {problem}")
+                is_outside = problem == LINK_LEAVES_REPOSITORY
+                unread = UnreadInput.of_error(
+                    path, OutsideRepository(path) if is_outside else error
+                )
+                if self.is_project and not (
+                    path.endswith(MANIFEST_SUFFIXES) or os.path.exists(path)
+                ):
+                    fix = "create the link's target, or --exclude it"  # such as a build's output
+                    unread = evolve(unread, obstacle=UnreadReason.FAILED, fix=fix)
+                self.unread.append(unread)
+            elif not self.add_marker(path):
+                (self.other_tool_files if is_foreign else self.space.files).append(path)
+        for path in filter(self.includes, empty_submodules(self.space, top)):
+            fix = "run `git submodule update --init`, or --exclude it"
+            place = SourceLocation(path, 1, 1)
+            self.unread.append(
+                UnreadInput(f"submodule {path}", "it is not checked out", place, fix)
+            )
+
+    def _add_archive(self, path: str, charts: Sequence[str]) -> None:
+        name = packaged_chart_name(self.content(path))
+        if any(name == os.path.basename(self.real(each or ".")) for each in charts):
+            self.leave_out(path, "it is a package of a chart whose source is checked")
+        elif name:
+            place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
+            self.unread.append(UnreadInput(f"chart {path}", "it is packaged", place, fix))
+
+    def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
+        """Return the script or the instructions that create an object, by its kind and name."""
+        charts = {os.path.basename(os.path.dirname(self.real(each))) for each in self.charts}
+        for marker in self.charts:
+            with suppress(BadInput):
+                charts.add(self.space.settings(marker).get("name"))
+        return {
+            key: SourceLocation(path, 1, 1)
+            for path in sorted(
+                self.setup_files, key=lambda each: not DOCUMENTATION_FILE.search(each)
+            )
+            for text in (self.content(path).decode(errors="replace"),)
+            for key in (*objects_created_by_script(text, charts), *embedded_objects(path, text))
+        }
+
+    def other_texts(self) -> dict[str, str]:
+        """Return the scripts, the unrendered templates and the main README."""
+        return {
+            path: self.content(path).decode(errors="replace")
+            for path in (*self.setup_files, *self.other_tool_files)
+            if not DOCUMENTATION_FILE.search(path)
+            or ("readme" in path.lower() and self.is_input_dir(os.path.dirname(path) or "."))
+        }
+
+    def includes(self, path: str) -> bool:
+        is_vendor = os.path.basename(path) == "vendor" and not self.is_input_dir(path)
+        if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
+            self.leave_out(os.path.normpath(path), "it holds vendored libraries", "path")
+            return False
+        if is_excluded := self.space.excludes(path):
+            self.leave_out(os.path.normpath(path), "it is excluded", "path")
+        return not is_excluded
+
+    def leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:
+        found = UnreadInput(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
+        self.unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
+
+    @property
+    def is_project(self) -> bool:
+        """Whether the user gave the root of a repository."""
+        return any(os.path.exists(f"{top}/.git") for top in self.input_dirs)
+
+    def is_nested(self, root: RootRelease) -> bool:
+        """Return whether it was found inside a repository, and not named by the user."""
+        is_values = self.space.tree.is_file(root.path)
+        folder = (os.path.dirname(root.path) or ".") if is_values else root.path
+        return self.is_project and not self.is_input_dir(folder)
+
+    def is_input_dir(self, folder: str) -> bool:
+        return self.real(folder) in map(self.real, self.input_dirs)
+
+    def is_example_or_test(self, folder: str) -> bool:
+        """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
+        if not (self.is_project or self.charts or self.kustomizations):
+            return False
+        return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self._is_test_data(folder)
+
+    def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
+        return all(pattern.search(os.path.relpath(folder, top)) for top in self.input_dirs)
+
+    def _is_test_data(self, folder: str) -> bool:
+        """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
+        has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
+        is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
+        return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
+
+    def is_unapplied(self, folder: str) -> bool:
+        return self._is_test_data(folder) or (
+            self.is_project and self._is_in(_UNAPPLIED_PATH, folder)
+        )
+
+    def content(self, path: str) -> bytes:
+        try:
+            return self.space.tree.read(path)
+        except BadInput:  # it is reported when its release is rendered
+            return b""
+
+    def foreign_files(self, used: set[str]) -> Iterator[Release]:
+        for path in (each for each in self.other_tool_files if self.real(each) not in used):
+            content = self.content(path)
+            if _OTHER_TOOL_FILE_PATH.search(f"/{path}"):
+                inputs = content, *map(self.content, self._inputs_of(path, content))
+                yield unrendered_file_release(
+                    path, "Jsonnet, Helmfile and Fleet are not rendered", inputs
+                )
+            elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
+                yield unrendered_file_release(
+                    path, "an unrendered template, not a manifest", content
+                )
+
+    def _inputs_of(self, path: str, content: bytes) -> Iterator[str]:
+        """Yield the files that another tool may read with this one, such as its values."""
+        folder = os.path.dirname(path).removesuffix("helmfile.d")
+        named = set(map(os.fsdecode, re.findall(rb"[\w.-]+", content)))
+        for each in (*self.space.files, *self.other_tool_files):
+            is_near = each.startswith(folder) and _SETTINGS_FILE_PATH.search(each[len(folder) :])
+            if is_near or os.path.basename(each) in named:
+                yield each
+
+    def project_of(self, folder: str) -> str:
+        readmes = (p for p in self.setup_files if os.path.basename(p).lower().startswith("readme"))
+        above = (os.path.dirname(each) for each in readmes if is_below_marker_dir(folder, (each,)))
+        return max(
+            (each for each in above if not self.is_input_dir(each or ".")), key=len, default=""
+        )
+
+
+def is_below_marker_dir(folder: str, markers: Sequence[str]) -> bool:
+    return any(f"{folder}/".startswith(each[: each.rfind("/") + 1]) for each in markers)
