@@ -640,3 +640,13 @@ def test_an_unrelated_role_does_not_excuse_a_wrong_role_label(judge, pod, is_fou
     ]
     found = judge(old, [*old, service(selector={"app": "web", "role": "primary"})])[1]
     assert ("service-selects-no-pods" in found) == is_found
+
+
+def test_a_note_that_the_base_has_for_another_object_names_the_new_one(run):
+    commit([remote_helm_release("1"), zero_replica_workload("api", **READS)])
+    pods = template({"app": "b"}, **READS)
+    write_files(
+        {"k8s/b.yaml": [workload("batch", pods=pods, selector={"matchLabels": {"app": "b"}})]}
+    )
+    text = " ".join(run()[1].split())
+    assert text.startswith("note:") and "the change extends it to Deployment default/batch" in text

@@ -208,7 +208,7 @@ def test_trigger_that_the_base_lacks_is_named(check):
     assert "but not: Deployment default/b" in json.dumps(found)
 
 
-def test_restart_by_a_probe_is_told_from_an_exit():
+def test_restart_by_a_probe_has_its_own_trigger():
     probed = container(livenessProbe={"tcpSocket": {"port": 80}})
     found = findings(workload(probed, annotations=behaviour_annotations(main="opens_after=45")))
     assert found["containers-killed"].triggers == {"container main probe"}

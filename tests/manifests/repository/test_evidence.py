@@ -106,6 +106,8 @@ def with_neighbour_workload(name):
         ("init-containers-deadlock", with_init_program, "wait-for", "register"),
         ("heap-exceeds-memory-limit", with_shared_heap_setting, "JVM_OPTS", "JAVA_OPTS"),
         ("rollout-blocked-by-volume", with_node_selector, "worker", "zigbee"),
+        ("rollout-blocked-by-volume", with_node_selector, "shared", "dedicated"),
+        ("rollout-blocked-by-volume", with_node_selector, "example.com/ssd", "example.com/web"),
         ("ingress-backend-missing", with_ingress_class, "traefik", "nginx"),
         ("service-unreachable", with_deny_policy, "postgres", "dashboard"),
         ("service-target-port-missing", with_target_port, "admin", "linkerd-admin"),

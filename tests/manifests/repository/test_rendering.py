@@ -7,6 +7,7 @@ import pytest
 from tests.checks.pairs import THREE, shop
 from tests.manifests.repository.layouts import BASE, chart, read, replicas, unread, write
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import Renderer, read_repository
@@ -126,3 +127,19 @@ def test_other_commands_render_one_directory(kustomize):
     assert [d.spec.replicas for d in found.of_kind("Deployment")] == [5] and found.of_kind("Node")
     with pytest.raises(BadInput, match="dev/gone does not exist"):
         read_dump(["nodes.yaml", "dev"])
+
+
+@pytest.mark.parametrize(
+    ("own", "expected"),
+    [("{{ .Release.Namespace }}", "unavailable"), ("", "unavailable"), ("default", "invalid")],
+)
+def test_duplicate_that_depends_on_the_release_namespace_is_not_invalid(helm, own, expected):
+    text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: '%s'}\ndata: {a: %s}"
+    files = chart() | {
+        "chart/templates/a.yaml": text % (own, "b"),
+        "chart/templates/b.yaml": text % ("default", "c"),
+    }
+    assert unread(read(files)) == {"ConfigMap default/a": expected}
+    with use_default_namespace("shop"):
+        assert bool(unread(read(files))) == (expected == "invalid")
+    assert not unread(read(files | {"chart/templates/a.yaml": text % (own, "c")}))

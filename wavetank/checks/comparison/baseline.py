@@ -164,7 +164,10 @@ class Baseline:
             return finding
         explanation = [line for line in finding.story if not isinstance(line, SimilarObjects)]
         if finding.about not in names:
-            explanation.append(f"the base has this already; the change extends it to {names[0]}")
+            # A note prints only its first line.
+            explanation[0] += (
+                f"; the base has this already, and the change extends it to {names[0]}"
+            )
             finding = evolve(finding, about=names[0], mentions=(), field_path="", verified=())
         others = [name for name in names if name != finding.about]
         return evolve(finding, story=(*explanation, *describe_similar_objects(others)))

@@ -185,7 +185,8 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             if any(_is_volume_pinned_to_node(manifests, each) for each in claims):
                 continue
             assumes += Assumption.SEVERAL_NODES.unless(
-                manifests.of_kind("Node") or not _requests_device(workload)
+                manifests.of_kind("Node")
+                or not (_requests_device(workload) or _selects_dedicated_node(workload))
             )
             if not is_chart and may_have_one_node(manifests):
                 assumes = (Assumption.NOT_SINGLE_NODE, *assumes)
@@ -245,6 +246,12 @@ def _requests_device(workload: Workload) -> bool:
     spec = workload.spec
     names = (*spec.node_selector, *(name for each in spec.containers for name in each.limits))
     return any(re.search("gpu|usb|serial|zigbee|zwave|coral|device", each) for each in names)
+
+
+def _selects_dedicated_node(workload: Workload) -> bool:
+    """Return whether its only pod selects a label that reserves nodes, of which it needs one."""
+    words = {e.rpartition("/")[2] for label in workload.spec.node_selector.items() for e in label}
+    return workload.replicas == 1 and not words.isdisjoint(("dedicated", workload.name))
 
 
 def _is_read_write_once_pod(claim: PersistentVolumeClaim) -> bool:

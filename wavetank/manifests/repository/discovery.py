@@ -35,6 +35,7 @@ from wavetank.manifests.repository.helm import (
     is_manifest_file,
     local_dependencies,
     render_chart,
+    render_in_assumed_namespace,
     with_complete_image_refs,
 )
 from wavetank.manifests.repository.input_files import InputFiles, is_below_marker_dir
@@ -316,7 +317,10 @@ class _RootFinder:
             # Helm limits a release name to 53 characters.
             name = name[:53].strip("-") or "release"
             contents, names = list(map(draft.take, values)), list(map(self.space.shown, values))
-            found = render_chart(draft, folder, name, contents, value_names=names)
+            render = partial(
+                render_chart, folder=folder, release=name, values=contents, value_names=names
+            )
+            found = render_in_assumed_namespace(draft, render)
             draft.add(with_complete_image_refs(draft, each) for each in found)
             files = (self.real(each.place.file) for each in found)
             self.templates.update(each for each in files if not each.startswith(templates_dir))

@@ -12,7 +12,7 @@ import json
 import os
 import re
 import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -20,7 +20,7 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
-from wavetank.manifests.documents import Document
+from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
@@ -32,6 +32,7 @@ from wavetank.manifests.repository.published_charts import (
 )
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
+from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.schema.tables import RELEASE
 
 KUBE_VERSION = f"{RELEASE}.0"
@@ -197,6 +198,48 @@ def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
             if file and has_remote_schema(each.name, file.read(), depth + 1):
                 return True
     return False
+
+
+def render_in_assumed_namespace(
+    draft: ReleaseDraft, render: Callable[[ReleaseDraft], list[Document]]
+) -> list[Document]:
+    """Render a chart that nothing deploys. Skip the objects that repeat only in ``default``.
+
+    A chart may put one Role into the release's namespace, and another into ``default``.
+    """
+    found = render(draft)
+    repeated = _conflicting_objects(found, "default")
+    if not repeated or current_namespace() != "default":
+        return found
+    try:
+        elsewhere = render(ReleaseDraft(draft.space, draft.name, draft.place, "elsewhere"))
+    except NotRendered:
+        return found
+    always = {(each.kind, each.name) for each in _conflicting_objects(elsewhere, "elsewhere")}
+    skipped = [each for each in repeated if (each.kind, each.name) not in always]
+    for each in skipped:
+        reason = "the chart defines it twice if it is installed in the namespace default"
+        fix = "pass the release's namespace with --namespace"
+        place, digest = evolve(each.place, release=draft.name), digest_of(each.text)
+        draft.unread.append(
+            UnreadInput(
+                each.title, reason, place, fix, each.namespace, is_invalid=True, digest=digest
+            )
+        )
+    return [each for each in found if each not in skipped]
+
+
+def _conflicting_objects(documents: Sequence[Document], namespace: str) -> list[Document]:
+    """Return the objects that differ from an earlier one of the same name."""
+    first: dict[tuple[str, str, str], Document] = {}
+    return [
+        each
+        for each in documents
+        if each.is_built_in and each.get("metadata.name") and each.namespace
+        for placed in (each.in_namespace(namespace),)
+        if (earlier := first.setdefault(placed.key, placed)) is not placed
+        if earlier.text != placed.text
+    ]
 
 
 def render_chart(
