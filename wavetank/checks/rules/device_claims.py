@@ -23,7 +23,7 @@ from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key
 from wavetank.model.api.devices import claim_references
 
 DEVICE_CLAIM_MISSING = FindingType(
-    "device-claim-missing", "Pod claims devices through a missing object", is_blocking=True
+    "device-claim-missing", "Pod requests devices through a missing object", is_blocking=True
 )
 DEVICES_ASSUMED = FindingType("devices-assumed", "Devices are not fully evaluated")
 
