@@ -54,6 +54,7 @@ def test_configuration_in_an_input_directory_is_reported_as_unused(check, capsys
     assert "k8s/.wavetank.yaml is not used" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [".wavetank.yaml", "accepted.yaml"])
 def test_written_entry_accepts_one_trigger_only(check, name):
     flags = "--fail-on=note", *[f"--config={name}"] * (name[0] != ".")
@@ -88,6 +89,7 @@ def test_each_object_of_a_finding_gets_an_entry(check):
     assert not accept_findings(evolve(checked, causes=(finding,)), entries).causes
 
 
+@pytest.mark.slow
 def test_unused_entry_is_listed_only_if_everything_was_checked(check):
     write_files({".wavetank.yaml": f"accept:\n- {FINDING}\n- drain-outage\n- operator/leaks/*"})
     code, text = check("--format=json")
@@ -112,6 +114,7 @@ def test_interrupt_is_reported_once_for_all_remaining_environments(check, monkey
     assert len(text.splitlines()) < 6
 
 
+@pytest.mark.slow
 def test_accepting_one_container_does_not_hide_another(check):
     text = shop("replicas: 1", container="resources: {limits: {memory: 512m}}")
     write_files({"k8s/all.yaml": text})
@@ -137,6 +140,7 @@ def with_leader_election(verbs):
     }
 
 
+@pytest.mark.slow
 def test_accepting_a_permission_does_not_hide_another(check):
     write_files(with_leader_election("get"))
     assert check("--strict", "--write-accepted")[0] == 0

@@ -276,6 +276,7 @@ def no_pods(plane):
     assert ("already in the base: 1 error" in text) == (code == 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "code"), [([], 0), (["ServerSideApply=true"], 1)])
 def test_application_determines_the_apply_method(options, code, judge):
     url = "https://example.com/shop.git"
@@ -320,6 +321,7 @@ def workload_with_volume(volume, mount, **container):
     return workload(replicas=0, pods=template(pod=pod, volumeMounts=mounts, **container))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mount", "argument", "code"),
     [
@@ -375,6 +377,7 @@ def test_an_invalid_workload_is_neither_a_user_nor_simulated(judge):
     assert (code, found, change["simulated"]) == (2, {}, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_default", "count"), [(False, 1), (True, 2)])
 def test_a_class_is_simulated_with_its_users(is_default, count, judge):
     added = obj("PriorityClass", "gold", "scheduling.k8s.io/v1", value=1, globalDefault=is_default)
@@ -394,6 +397,7 @@ def test_the_summary_names_the_changed_objects_and_a_rename(run):
     assert "- Removed: ConfigMap default/settings\n" in text
 
 
+@pytest.mark.slow
 @needs_helm
 def test_repaired_chart_is_reported_without_an_upgrade_check(judge):
     broken = chart("web") | {"k8s/web/templates/all.yaml": "{{ end }}"}
@@ -411,6 +415,7 @@ def test_a_volume_that_may_block_a_rollout_does_not_fail_the_first_install(old, 
     assert found == {"rollout-blocked-by-volume": severity}
 
 
+@pytest.mark.slow
 @needs_helm
 @pytest.mark.parametrize(("source", "unread"), [({"chart": "db"}, 0), ({"path": "db"}, 1)])
 def test_an_unchanged_chart_is_rendered_if_it_may_deploy_local_files(source, unread, judge):

@@ -193,6 +193,7 @@ def test_check_names_the_claim(tmp_path, capsys):
     assert "ResourceClaimTemplate default/gpu" in text
 
 
+@pytest.mark.slow
 def test_generated_nodes_have_the_claimed_devices(tmp_path, capsys):
     wanted = claim({"count": 4, "selectors": cel(LARGE)})
     assert run_command(tmp_path, capsys, "check", wanted, trainer(2))[0] == 0

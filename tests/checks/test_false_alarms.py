@@ -60,6 +60,7 @@ def test_the_advice_for_a_spread_over_tainted_nodes_works():
     assert not findings(*nodes, workload(replicas=2, pod=spread(nodeTaintsPolicy="Honor")))
 
 
+@pytest.mark.slow
 def test_a_shared_file_system_has_no_zone(checked):
     shared = claim(mode="ReadWriteMany", storageClassName="disks")
     assert not checked(*NODES, DISKS, shared, workload(replicas=2, pod=claim_volumes()))

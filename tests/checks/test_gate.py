@@ -167,6 +167,7 @@ def test_accepting_one_object_does_not_accept_those_simulated_with_it(check):
     assert (cause["id"], cause["about"]) == ("job-deadline-missing", "Job default/zoo")
 
 
+@pytest.mark.slow
 def test_sarif_has_what_github_requires(check):
     text = THREE + shop(container="resources: {requests: {cpu: 40}}")
     path = str(Path("my app.yaml").absolute())

@@ -66,6 +66,7 @@ def test_a_note_drops_its_path_before_its_name():
     )
 
 
+@pytest.mark.slow
 def test_a_note_for_many_workloads_keeps_to_two_lines():
     parts = [f"component{n}" for n in range(12)]
     lines = note_lines([f"release-long-chart-name-{each}" for each in parts])
@@ -139,6 +140,7 @@ def test_a_dns_rule_without_a_protocol_is_named():
     assert "only TCP" in found.story[0] and "protocol: UDP" in found.suggestion
 
 
+@pytest.mark.slow
 def test_a_namespace_selector_on_a_missing_label_is_named():
     hook = {
         "name": "pods.example.com",

@@ -80,6 +80,7 @@ def test_suggestion_names_the_missing_setting(tmp_path: Path, container, pod, su
         assert causes[0].suggestion.startswith(suggestion)
 
 
+@pytest.mark.slow
 def test_pods_ready_before_they_listen_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
@@ -89,6 +90,7 @@ def test_pods_ready_before_they_listen_drop_requests(tmp_path: Path) -> None:
     assert cause.suggestion.startswith("add a readinessProbe")
 
 
+@pytest.mark.slow
 def test_rollout_outage_is_not_also_a_traffic_finding(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
@@ -96,6 +98,7 @@ def test_rollout_outage_is_not_also_a_traffic_finding(tmp_path: Path) -> None:
     assert not list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "is_found"), [(1, True), (2, True), (3, False)])
 def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, is_found) -> None:
     path = tmp_path / "shop.yaml"

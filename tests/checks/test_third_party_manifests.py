@@ -109,6 +109,7 @@ def test_replacing_the_pod_of_a_per_pod_service_is_no_outage() -> None:
     assert not operation_outcomes(nodes(4, 4) + shop("replicas: 1", kind="StatefulSet") + its)
 
 
+@pytest.mark.slow
 def test_drain_reports_pdb_waiting_for_unready_host_network_pods() -> None:
     output = operation_outcomes(shop(pod="hostNetwork: true") + budget("maxUnavailable: 1"))
     assert "the budget is waiting for 2 pods to become ready" in output[-1]

@@ -226,6 +226,7 @@ DISK = obj(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("used_as", "mode", "storage", "is_blocked"),
     [
@@ -295,6 +296,7 @@ def repository(tmp_path, monkeypatch):
     return tmp_path
 
 
+@pytest.mark.slow
 def test_sample_does_not_fail_a_repository(repository, capsys):
     write(repository / "deploy/app.yaml", workload(container()))
     ledger = custom("Ledger", "books", image="ledger:1"), budget("books", maxUnavailable=1)
@@ -305,11 +307,13 @@ def test_sample_does_not_fail_a_repository(repository, capsys):
     assert check("examples/basic", capsys)[0] == 1
 
 
+@pytest.mark.slow
 def test_samples_are_judged_if_the_repository_has_nothing_else(repository, capsys):
     write(repository / "examples/other/app.yaml", workload())
     assert check(".", capsys)[0] == 1
 
 
+@pytest.mark.slow
 def test_sample_that_is_deployed_is_judged(repository, capsys):
     write(repository / "deploy/app.yaml", workload())
     for folder, resource in (("examples/basic", "app.yaml"), ("prod", "../examples/basic")):
@@ -320,6 +324,7 @@ def test_sample_that_is_deployed_is_judged(repository, capsys):
     assert check(".", capsys)[0] == 1
 
 
+@pytest.mark.slow
 def test_change_that_breaks_a_sample_fails(repository, capsys):
     write(repository / "deploy/app.yaml", workload())
     write(repository / "examples/basic/app.yaml", workload(name="demo"))

@@ -202,6 +202,7 @@ def test_new_setting_is_shown_and_not_applied(check, shown, name):
     assert code == 1 and f"new, and not in effect: {shown}" in text and "merge these first" in text
 
 
+@pytest.mark.slow
 def test_new_annotation_is_shown_in_every_format_and_not_applied(check):
     commit({})
     write_files({"k8s/lost.yaml": ANNOTATED})
@@ -290,6 +291,7 @@ def test_headline_names_an_unchecked_part(check, change, part):
     assert code == 0 and f"but the change to {part} was not checked" in text.splitlines()[-1]
 
 
+@pytest.mark.slow
 @needs_helm
 @pytest.mark.parametrize(
     "change",
@@ -307,6 +309,7 @@ def test_headline_names_a_template_that_is_not_rendered(check, change):
     assert "1 template was not checked" in check("chart", "--base=main")[1].splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_changed_declaration_of_behaviour_is_shown(check):
     commit({})
     declared = "{name: shop, annotations: {wavetank.dev/quorum: none}}"
@@ -323,6 +326,7 @@ WEB = {
 }
 
 
+@pytest.mark.slow
 @needs_helm
 @pytest.mark.parametrize(("defaults", "expected"), [("app: shpo", 1), ("app: shop", 0), ("{}", 0)])
 def test_new_production_values_do_not_replace_the_defaults(check, defaults, expected):
@@ -366,6 +370,7 @@ RELAXATIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("statement", RELAXATIONS)
 def test_hint_that_relaxes_the_check_is_shown_until_it_is_merged(check, statement):
     base, change = RELAXATIONS[statement]
@@ -380,6 +385,7 @@ def test_hint_that_relaxes_the_check_is_shown_until_it_is_merged(check, statemen
         assert_documented(text)
 
 
+@pytest.mark.slow
 def test_new_readme_about_one_node_excuses_nothing(check):
     commit({"k8s/shop.yaml": shop("replicas: 1")})
     volume = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]"

@@ -244,6 +244,7 @@ def test_valid_upgrade_has_no_findings(name, tmp_path):
     assert [each.story for each in findings(tmp_path, *SOUND[name])] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Secret", "rename", "quota", "used ConfigMap"])
 def test_the_trace_replays_without_secret_values(name, tmp_path):
     (found,) = findings(tmp_path, *FAULTS[name][:2])

@@ -7,6 +7,7 @@ import pytest
 from tests.compat.fixtures import FOURTH, THIRD, label
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release, last", [(THIRD, 2), (FOURTH, 1)], ids=label)
 def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
     folder = release / "machine_traces"

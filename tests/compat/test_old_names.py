@@ -114,6 +114,7 @@ def test_a_users_own_model_package_wins(path, tmp_path):
     assert done.stdout == "model\n", done.stderr
 
 
+@pytest.mark.slow
 def test_a_clone_gives_no_second_copy_even_before_wavetank_is_imported():
     source = (
         "from model.raft.group_config import RaftConfig as old\n"

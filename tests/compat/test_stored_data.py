@@ -47,6 +47,7 @@ def resume(tmp_path, capsys):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["raft", "kube", *["kube_plain", "raft_symmetry"] * EXHAUSTIVE])
 @each_release
 def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path):

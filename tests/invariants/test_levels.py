@@ -230,6 +230,7 @@ def test_the_listing_marks_anomalies(wavetank):
     assert "[anomaly R10]" in wavetank("invariants", "anomalies", "--model", "raft").stdout
 
 
+@pytest.mark.slow
 def test_the_trace_of_an_unexcused_anomaly_replays_as_violated():
     saved = read_trace(next((ROOT / "traces").glob("kube-F7-*")))
     run = Run(KUBE, saved.config, Checker.of(KUBE, [lookup_invariant(KUBE, saved.invariant)]))

@@ -92,6 +92,7 @@ def test_the_reference_is_up_to_date():
     assert tool["TARGET"].read_text() == tool["render"](), "run: python tools/api_reference.py"
 
 
+@pytest.mark.slow
 def test_every_name_can_be_imported_without_the_extras():
     extras = "h11 trustme wsproto cryptography kopf kubernetes time_machine cel distributed aetcd"
     message = run_python(

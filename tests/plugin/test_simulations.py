@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.apart import run_pytest_in_fork
 from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
@@ -44,6 +46,7 @@ def test_typo(tank_simulation):
 """
 
 
+@pytest.mark.slow
 def test_simulation_fixture_failures_are_explained(tmp_path):
     (tmp_path / "test_plain.py").write_text(TESTS)
     output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
@@ -67,6 +70,7 @@ def test_outage(tank_simulation):
 """
 
 
+@pytest.mark.slow
 def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys):
     (tmp_path / "test_plain.py").write_text(OUTAGE)
     result = run_pytest_in_fork(tmp_path, "-q")
@@ -91,6 +95,7 @@ def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys
     assert main(["shrink", str(path)]) == 2
 
 
+@pytest.mark.slow
 def test_an_exception_in_a_plain_test_keeps_its_traceback(tmp_path):
     test = "def test_it(tank_simulation):\n    tank_simulation().state.ready_pods('web')[9]"
     (tmp_path / "test_plain.py").write_text(test)
@@ -112,6 +117,7 @@ def test_fails(tank_simulation):
 """
 
 
+@pytest.mark.slow
 def test_a_pass_says_what_it_assumed(tmp_path):
     (tmp_path / "test_plain.py").write_text(PASSES)
     (tmp_path / "web.yaml").write_text(web("envFrom: [{secretRef: {name: db}}]"))

@@ -66,6 +66,7 @@ def test_only_the_services_of_the_claim_are_followed(outage, claim):
     assert involved == {"deployment/db": 1}, "the workload behind the Service"
 
 
+@pytest.mark.slow
 def test_a_step_holds_only_what_it_changed(outage):
     data = build_page_data(outage)
     parts = [step.get(name) for step in data["steps"] for name in ("pods", "reported", "services")]

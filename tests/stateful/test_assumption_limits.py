@@ -48,6 +48,7 @@ def test_converge_gives_up_on_a_container_that_never_starts_in_time(tank_simulat
     assert not cluster.converge()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exit_code", [None, 1])
 def test_a_long_job_violates_no_built_in_invariant(tank_simulation, app, exit_code):
     manifests = app(job(exit_code)).manifests
@@ -70,6 +71,7 @@ def test_apply_merges_alike_under_all_assumptions(app):
     assert test.setup_under(Assumptions(("startup",))).sources == test.setup().sources != {}
 
 
+@pytest.mark.slow
 def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
     assert counterexample(released(app(web()), **options)).machine.assumptions
@@ -103,12 +105,14 @@ def test_a_lag_beyond_the_limit_is_refused(tank_simulation, app):
         tank_simulation(app(web(), SERVICE).manifests, durations={"endpoints": 301})
 
 
+@pytest.mark.slow
 def test_the_lag_of_a_configuration_has_a_threshold(app):
     options = {"ok": requests_succeed("web"), "config": KubeConfig(endpoint_lag=9), "vary": ()}
     trace = counterexample(released(app(web(pre_stop(4)), SERVICE), **options))
     assert "reach the proxies in under 4 s" in sections(trace)["Margin"][0]
 
 
+@pytest.mark.slow
 def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
     machine = released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}, vary=["placement"])
     trace = counterexample(machine)

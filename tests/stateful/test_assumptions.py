@@ -62,6 +62,7 @@ def never_overlapping(base, **options):
     return type("Report", (base,), {"runs_alone": invariant()(runs_alone), **options})
 
 
+@pytest.mark.slow
 def test_a_rollout_needs_a_readiness_probe(app):
     assert counterexample(released(app(web()))).machine.assumptions == ("startup=longest",)
     assert "with slow start-up" in run_test(released(app(web(PROBE))))
@@ -73,6 +74,7 @@ def test_the_former_assumptions_pass_and_say_so(app):
     assert "placement was not varied" in summary
 
 
+@pytest.mark.slow
 def test_a_pass_states_its_ranges_and_placements(app):
     summary = run_test(released(app(web(PROBE)), durations={"web": {"startup": (5, 60)}}))
     assert "durations: start-up 5 to 60 s, shutdown 0 to 30 s" in summary
@@ -84,6 +86,7 @@ def test_a_test_without_timelines_says_that_nothing_was_varied(app):
     assert "neither durations nor placement were varied" in summary
 
 
+@pytest.mark.slow
 def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     base, durations = app(web(PROBE, strategy="Recreate")), {"startup": (0, 10), "shutdown": (0, 8)}
     trace = counterexample(released(base, outage=15, durations=durations))
@@ -91,12 +94,14 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     run_test(released(base, outage=20, durations=durations))
 
 
+@pytest.mark.slow
 def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
     base = app(web(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
     assert "start-up 0 to 12 s" in run_test(released(base, outage=60))
     assert counterexample(released(base, outage=600, durations={"web": {"startup": 40}}))
 
 
+@pytest.mark.slow
 def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     assert counterexample(never_overlapping(app(cron_job()))).machine.assumptions == (
         "run=longest",
@@ -106,11 +111,13 @@ def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     assert "a Job's run 0 to 199 s" in run_test(limited)
 
 
+@pytest.mark.slow
 def test_unconstrained_replicas_share_a_node(app):
     trace = counterexample(released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}))
     assert trace.machine.assumptions == ("placement=packed on node n1",)
 
 
+@pytest.mark.slow
 def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
     machine = released(app(web()))
     trace = counterexample(machine)
@@ -118,6 +125,7 @@ def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
     assert released(app(web(PROBE))).replay_trace(trace).outcome == "holds"
 
 
+@pytest.mark.slow
 def test_the_example_database_keeps_the_assumptions(app):
     machine, database = released(app(web())), InMemoryExampleDatabase()
     first = counterexample(machine, database=database)
@@ -172,6 +180,7 @@ def test_assumptions_survive_as_text():
     assert Assumptions.from_words(assumptions.words()) == assumptions
 
 
+@pytest.mark.slow
 def test_a_probes_initial_delay_counts_even_if_the_container_starts_at_once(app):
     probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 15, periodSeconds: 5}"
     base, options = app(web(probe, strategy="Recreate")), {"vary": ["durations"], "outage": 10}
@@ -181,6 +190,7 @@ def test_a_probes_initial_delay_counts_even_if_the_container_starts_at_once(app)
     assert not [each for each in trace.explanation if each.title == "Margin"]
 
 
+@pytest.mark.slow
 def test_a_fault_is_placed_in_the_last_second_of_a_startup(app):
     class Starting(app(web(PROBE, replicas=1))):
         start_converged, max_disturbances, vary = False, 1, ()

@@ -117,6 +117,7 @@ def test_memory_within_the_limit_is_harmless(tank_simulation, app, sizes):
     assert restarts(cluster) == 0
 
 
+@pytest.mark.slow
 def test_memory_above_the_limit_is_explained_and_replayed(app, tmp_path):
     class Burst(loaded_app(app, "resources: {limits: {memory: 256Mi}}")):
         @rule()

@@ -130,6 +130,7 @@ def test_no_deferred_invariant_is_a_claim_about_manifests(name):
     } == set()
 
 
+@pytest.mark.slow
 def test_application_that_cannot_recover_fails_and_its_trace_replays(shop):
     machine = shop(WEBHOOK, faults={"crash_node": 1})
     trace = counterexample(machine)
@@ -197,6 +198,7 @@ def test_stored_failure_of_a_built_in_invariant_fails_again(shop, max_disturbanc
         wanted = settings(wanted, phases=[Phase.reuse])
 
 
+@pytest.mark.slow
 def test_pass_imports_no_built_in_invariant(tmp_path):
     (tmp_path / "app.yaml").write_text(deployment(replicas=1))
     (tmp_path / "shop.py").write_text(

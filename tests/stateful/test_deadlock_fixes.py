@@ -63,6 +63,7 @@ MOUNTS = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
 ONE_AT_A_TIME = "maxUnavailable: 1 and maxSurge: 0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objects", "expected"),
     [
@@ -76,6 +77,7 @@ def test_a_surge_pod_that_cannot_start(objects, expected):
     assert applied_fix(machine(release, *objects)) == f"Deployment web: {expected}"
 
 
+@pytest.mark.slow
 def test_an_unready_pod_that_blocks_a_drain():
     def drain(self):
         self.kubectl.set_behaviour("web:v1", answers_in=5)
@@ -109,6 +111,7 @@ def test_a_job_that_hangs():
     assert applied_fix(tested) == "CronJob sync: activeDeadlineSeconds: 600"
 
 
+@pytest.mark.slow
 def test_no_fix_kills_a_job_that_is_merely_slow():
     behaviours = {"sync:v1": Behaviour(ends_after=2000)}
     lines = fix_of(machine(schedule_goes_on, cron_job(), behaviours=behaviours))

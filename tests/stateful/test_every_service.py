@@ -61,6 +61,7 @@ def failing(lines):
     return re.findall(r"^  default/(\S+):", "\n".join(lines), re.MULTILINE)
 
 
+@pytest.mark.slow
 def test_lists_all_failing_services_and_the_same_from_the_database(tmp_path):
     documents = [*app("cart", 1), *app("db", 1), *app("web"), *UNJUDGED[:1]]
     machine = machine_with(tmp_path, documents, requests_succeed("*", allow_partial=True))
@@ -74,6 +75,7 @@ def test_lists_all_failing_services_and_the_same_from_the_database(tmp_path):
     assert failure_list(machine, database) == lines
 
 
+@pytest.mark.slow
 def test_lists_a_service_that_fails_only_when_packed(tmp_path):
     claim = requests_succeed("*", allow_partial=True)
     machine = machine_with(tmp_path, [*app("db", 1), *app("web")], claim, vary=["placement"])
@@ -82,6 +84,7 @@ def test_lists_a_service_that_fails_only_when_packed(tmp_path):
     assert "packed" not in lines[1] and "packed" in lines[3]
 
 
+@pytest.mark.slow
 def test_another_failing_invariant_does_not_hide_services(tmp_path):
     @invariant()
     def nodes_are_ready(self):
@@ -94,6 +97,7 @@ def test_another_failing_invariant_does_not_hide_services(tmp_path):
     assert any("ended early, at a failure of nodes_are_ready" in each for each in lines)
 
 
+@pytest.mark.slow
 def test_pass_counts_the_checked_and_names_the_others(tmp_path):
     claim = requests_succeed("default/*", within=90, exclude=["d?"])
     run(machine_with(tmp_path, [*app("db", 1), *app("web"), *UNJUDGED], claim, "stays_reachable"))
@@ -145,6 +149,7 @@ def test_each_service_has_its_own_deadline(tmp_path, tank_simulation):
         cluster.run_for(30)
 
 
+@pytest.mark.slow
 def test_own_invariant_for_each_workload(tmp_path):
     @invariant()
     @for_each("Deployment", exclude=["cart"])
@@ -158,6 +163,7 @@ def test_own_invariant_for_each_workload(tmp_path):
     assert failing(lines) == ["db", "queue"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(
     ("base", "lag"), [(KubeMachine, None), (KubeMachine, 2), (NetworkMachine, None)]

@@ -82,6 +82,7 @@ def test_crashed_node_fails_some_requests_until_it_is_not_ready(start, lag):
     assert causes(cluster) == set()
 
 
+@pytest.mark.slow
 def test_full_model_has_the_query(tank_simulation):
     cluster = tank_simulation(machine=FullMachine, config=FullConfig(kube=timing()))
     assert causes(cluster) == set()

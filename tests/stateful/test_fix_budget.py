@@ -86,6 +86,7 @@ def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
     assert results == [None, None]
 
 
+@pytest.mark.slow
 def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
     lines = interrupted_at("running the whole test", recreated(app))
     assert list(lines) == [

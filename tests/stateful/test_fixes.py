@@ -90,6 +90,7 @@ def test_remedies_are_combined_for_several_workloads(app):
     run_test(Shop)
 
 
+@pytest.mark.slow
 def test_placements_are_found_again_for_the_fix(app):
     tested = with_claim(app(deployment()), faults={"crash_node": 1}, vary=("placement",))
     lines = fix_of(tested)
@@ -98,6 +99,7 @@ def test_placements_are_found_again_for_the_fix(app):
     run_test(tested)
 
 
+@pytest.mark.slow
 def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
     (tmp_path / "next.yaml").write_text(deployment(strategy="Recreate").replace(":v1", ":v2"))
 
@@ -111,6 +113,7 @@ def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
     run_test(tested)
 
 
+@pytest.mark.slow
 def test_a_remedy_that_leaves_a_pod_unschedulable_is_rejected(app):
     class Apart(app(node("n1"), node("n2"), deployment())):
         fix_seconds, max_disturbances, vary = 3600, 1, ()
@@ -149,6 +152,7 @@ def test_side_effects(app, documents, expected):
     assert find_side_effects(manifests, ["Deployment default/web"]) == expected
 
 
+@pytest.mark.slow
 def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
     def teardown(self):
         assert self.state.get("Deployment", "web").spec.strategy.type == "Recreate"
@@ -159,6 +163,7 @@ def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
     assert "- Deployment web: strategy RollingUpdate: teardown fails" in lines
 
 
+@pytest.mark.slow
 def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     """Each look at the clock takes a second, so the limits end the search at every stage."""
     monkeypatch.setattr("wavetank.stateful.fixes.search.SHORTCUT_SHARE", 1)
@@ -177,6 +182,7 @@ def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     }
 
 
+@pytest.mark.slow
 def test_trials_leave_no_trace(app, tmp_path, capsys):
     def outcome(seconds):
         database, tested = InMemoryExampleDatabase(), recreated(app, fix_seconds=seconds)
@@ -237,6 +243,7 @@ def test_a_remedy_fits_the_next_version_and_is_valid(app, remedy, fields, behavi
     )
 
 
+@pytest.mark.slow
 def test_a_database_gets_no_second_replica(app):
     text = deployment(replicas=1).replace("web:v1", "postgres:16")
     lines = fix_of(with_claim(app(text), faults={"crash_node": 1}, vary=()))
@@ -263,6 +270,7 @@ def test_with_another_fixture(tank_simulation, monkeypatch):
 """
 
 
+@pytest.mark.slow
 def test_a_plain_test_is_fixed_by_applying_its_report(app, tmp_path, monkeypatch):
     monkeypatch.setenv("CI", "true")  # pytest's short summary then repeats each report
     app(deployment(), BUDGET)
@@ -295,6 +303,7 @@ def test_arithmetic(tank_simulation):
 """
 
 
+@pytest.mark.slow
 def test_a_report_without_a_fix_says_why(app, tmp_path):
     app(node("n1"), node("n2"), deployment())
     (tmp_path / "test_plain.py").write_text(UNFIXABLE_TESTS)
@@ -307,6 +316,7 @@ def test_a_report_without_a_fix_says_why(app, tmp_path):
     assert_documented(output)
 
 
+@pytest.mark.slow
 def test_a_budget_that_blocks_a_machines_own_drains_is_rejected(app):
     def drain_all(self):
         self.kubectl.drain("n1")

@@ -29,6 +29,7 @@ def test_three_faults_that_remove_all_pods_fail_by_default(app):
     assert len({each.pod for each in trace.actions[-3:]}) == 3
 
 
+@pytest.mark.slow
 def test_a_pass_shows_what_the_replacements_need(app):
     options = {"faults": {"crash_process": 1}, "user_operations": ["delete_pod"]}
     names = action_type_names(counterexample(serving(app, 2, 30, max_user_operations=2, **options)))
@@ -40,6 +41,7 @@ def test_a_set_stays_within_the_fault_limits(app):
     assert "beyond pairs: 4 sets of up to 3 disturbances" in run_test(machine)
 
 
+@pytest.mark.slow
 def test_four_disturbances_are_tried_only_on_request(app):
     assert "of up to 3 disturbances" in run_test(serving(app, 4, faults={"lose_readiness": 4}))
     assert counterexample(serving(app, 4, faults={"lose_readiness": 4}, max_disturbances=4))
@@ -51,6 +53,7 @@ def test_nothing_is_added_if_only_pairs_are_allowed(app, options):
     assert "beyond pairs" not in run_test(machine)
 
 
+@pytest.mark.slow
 def test_a_margin_claims_all_pairs_only_if_they_were_played(app, request):
     options = {"faults": {"lose_readiness": 3}, "max_disturbances": 2, "margins": True}
     found = "the smallest failing set that was found has 3 disturbances: the readiness probe"

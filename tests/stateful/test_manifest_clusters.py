@@ -103,6 +103,7 @@ def test_a_deleted_claim_stays_until_its_pod_has_gone(tank_simulation, app, mach
     assert not claims()
 
 
+@pytest.mark.slow
 def test_a_trace_with_a_protected_claim_replays(app):
     class Deleted(app(deployment(replicas=1, pod=VOLUME), CLAIM)):
         vary = ()

@@ -27,6 +27,7 @@ def sections(trace):
     return {each.title: each.lines for each in trace.explanation}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", ["", PROBE])
 def test_the_threshold_of_a_startup_is_exact(app, fields):
     def machine(**durations):
@@ -41,6 +42,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
     assert counterexample(machine(startup=(0, 21)))
 
 
+@pytest.mark.slow
 def test_a_stored_failure_has_its_margin_too(app):
     machine, database = released(app(web()), vary=["durations"]), InMemoryExampleDatabase()
     first = sections(counterexample(machine, database=database))
@@ -48,18 +50,21 @@ def test_a_stored_failure_has_its_margin_too(app):
     assert sections(counterexample(machine, database=database, phases=["reuse"])) == first
 
 
+@pytest.mark.slow
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
     machine = released(app(web(replicas=3)), faults={"crash_node": 1})
     (margin,) = sections(counterexample(machine))["Margin"]
     assert margin == "this timeline passes if web starts in under 1 s, but another one still fails"
 
 
+@pytest.mark.slow
 def test_the_lag_is_compared_with_the_pre_stop_hook(app):
     options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}}
     trace = counterexample(released(app(web(pre_stop(4)), SERVICE), vary=["durations"], **options))
     assert "reach the proxies in under 4 s; this run assumes 9 s" in sections(trace)["Margin"][0]
 
 
+@pytest.mark.slow
 def test_a_packed_failure_says_how_a_cluster_gets_there(app):
     trace = counterexample(released(app(web(PROBE)), faults={"crash_node": 1}, vary=["placement"]))
     assert "default placement" in sections(trace)["Margin"][0]
@@ -70,6 +75,7 @@ def test_a_failure_that_needs_no_assumption_has_no_margin(app):
     assert "Margin" not in sections(counterexample(released(app(web(strategy="Recreate")))))
 
 
+@pytest.mark.slow
 def test_a_pass_reports_its_margins_on_request(app):
     options = {"margins": True, "vary": ["durations"], "durations": {"shutdown": 0, "startup": 9}}
     base = app(web(pre_stop(4)), SERVICE)

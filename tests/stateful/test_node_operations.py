@@ -140,6 +140,7 @@ def test_a_lost_zone_stays_down_until_it_is_healed(tank_simulation, app):
     assert cluster.run_until(lambda: len(hosts(cluster, "agent")) == 4, within=60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options, action",
     [

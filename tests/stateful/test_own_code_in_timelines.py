@@ -52,6 +52,7 @@ def test_a_factory_makes_the_instance_of_each_timeline(app):
     run_state_machine_as_test(factory, settings=once)
 
 
+@pytest.mark.slow
 def test_each_timeline_gets_new_arguments(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -74,6 +75,7 @@ def drawn_in_steps(draw):
     return [draw(st.data()).draw(st.integers()), draw(st.shared(st.text(), key="name"))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "strategy",
     [
@@ -99,6 +101,7 @@ def test_example_is_redrawn_without_the_choices_of_the_test_case(strategy):
     check()
 
 
+@pytest.mark.slow
 def test_pytest_fail_in_teardown_of_an_aborted_run_is_ignored(app):
     class Shop(app(deployment(replicas=1))):
         start_converged = False
@@ -128,6 +131,7 @@ def test_a_deadline_applies_to_pytest_fail(app):
     assert "the undisturbed run" in run_test(Shop)
 
 
+@pytest.mark.slow
 def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
     class Shop(app(deployment())):
         faults = {"crash_node": 1}
@@ -143,6 +147,7 @@ def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
     assert "CrashNode" in action_type_names(counterexample(Shop))
 
 
+@pytest.mark.slow
 def test_an_assumption_in_teardown_does_not_end_the_search(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -158,6 +163,7 @@ def test_an_assumption_in_teardown_does_not_end_the_search(app):
     assert "timelines: the one disturbance" in run_test(Shop)
 
 
+@pytest.mark.slow
 def test_the_summary_says_if_no_timeline_could_begin(app):
     class Shop(app(deployment(replicas=1))):
         faults = {"crash_node": 1}
@@ -169,6 +175,7 @@ def test_the_summary_says_if_no_timeline_could_begin(app):
     assert "timelines: none could be played" in run_test(Shop)
 
 
+@pytest.mark.slow
 def test_the_summary_names_the_rules_that_only_random_runs_called(app):
     class Shop(app(deployment(replicas=1))):
         sizes = Bundle("sizes")
@@ -184,6 +191,7 @@ def test_the_summary_names_the_rules_that_only_random_runs_called(app):
     assert "called only in random runs: scale" in run_test(Shop, 5, stateful_step_count=8)
 
 
+@pytest.mark.slow
 def test_a_rule_that_changes_an_attribute_from_before_init_is_paired(app):
     class Shop(app(deployment(replicas=1))):
         faults = {"crash_node": 1}

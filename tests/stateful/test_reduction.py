@@ -197,6 +197,7 @@ def cordon_many(self):
         self.kubectl.cordon(f"n{number}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", [scale_up, cordon_many])
 def test_what_a_rule_adds_or_takes_away_counts_against_the_room(app, change):
     others = [workload(f"other{n}", cpu="1") for n in range(8)]
@@ -270,6 +271,7 @@ volumeBindingMode: WaitForFirstConsumer
 """
 
 
+@pytest.mark.slow
 def test_stateful_set_with_volumes_is_sliced(app):
     summary = run_test(machine(app(*nodes(), *IDLE, DATABASE), faults={"lose_readiness": 1}))
     assert "a slice with 1 of 4 workloads (web)" in summary
@@ -328,6 +330,7 @@ def test_read_outside_a_slice_is_not_caught_as_an_exception(watched):
 DELETES = {"user_operations": ["delete_pod"], "max_user_operations": 1}
 
 
+@pytest.mark.slow
 def test_pass_says_what_was_left(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), **DELETES))
     assert "timelines: all 4 single disturbances" in summary
@@ -336,6 +339,7 @@ def test_pass_says_what_was_left(app):
     assert_documented(summary)
 
 
+@pytest.mark.slow
 def test_option_turns_the_reduction_off(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), reduce=False, **DELETES))
     assert "timelines: all 10 single disturbances" in summary
@@ -349,6 +353,7 @@ def test_failure_is_a_trace_of_the_whole_cluster(app):
     assert not trace.config.static_pods
 
 
+@pytest.mark.slow
 def test_pair_at_a_later_time_is_moved_to_the_whole_cluster(app, monkeypatch):
     from wavetank.stateful.phases import reduction
 
@@ -362,6 +367,7 @@ def test_pair_at_a_later_time_is_moved_to_the_whole_cluster(app, monkeypatch):
     assert action_type_names(counterexample(tested)).count("CrashNode") == 2
 
 
+@pytest.mark.slow
 def test_slice_is_widened_by_a_read_that_comes_later(app):
     def has_a_fallback(self):
         assert self.state.serving_pods("web") or self.state.serving_pods("standby")
@@ -391,6 +397,7 @@ def test_asserted_convergence_needs_the_whole_cluster(app):
     assert "no workload was left out of the timelines, because the test asks whether" in summary
 
 
+@pytest.mark.slow
 def test_request_claim_has_the_services_that_it_needs(app):
     services = map(service, ("web", "cart", "idle0"))
     base = app(*nodes(), workload("web", 2), workload("cart", 2), *services, *IDLE)
@@ -399,6 +406,7 @@ def test_request_claim_has_the_services_that_it_needs(app):
     assert "2 of 5 workloads (web, cart)" in summary
 
 
+@pytest.mark.slow
 def test_failure_through_displaced_neighbours_is_found(app):
     """No workload of the slice is enough: the pods of a lost node take the last room together."""
 

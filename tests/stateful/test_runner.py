@@ -58,6 +58,7 @@ def fragile(app):
     return Fragile
 
 
+@pytest.mark.slow
 def test_the_search_and_shrinking_run_outside_hypothesis_cases(fragile):
     callers = []
 
@@ -82,6 +83,7 @@ def test_both_ways_report_the_same_counterexample(fragile):
         assert error.__context__ is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", BOTH)
 @pytest.mark.parametrize("again", BOTH)
 def test_a_stored_timeline_fails_again_without_the_search(fragile, monkeypatch, first, again):
@@ -96,6 +98,7 @@ def test_a_stored_timeline_fails_again_without_the_search(fragile, monkeypatch, 
         assert error.wavetank_trace.actions == found.wavetank_trace.actions
 
 
+@pytest.mark.slow
 def test_the_search_follows_a_stored_failure_that_is_fixed(fragile, tmp_path):
     database = InMemoryExampleDatabase()
     failure_of(with_runner, fragile, database=database)
@@ -148,6 +151,7 @@ def test_a_failure_that_does_not_repeat_is_flaky_and_keeps_its_trace(run):
     assert error.__notes__[0].startswith("Not shrunk")
 
 
+@pytest.mark.slow
 def test_the_cleanup_after_a_failure_adds_no_steps_to_its_trace(fragile):
     class Tidy(fragile):
         def teardown(self):

@@ -57,6 +57,7 @@ def test_a_planned_outage_can_be_left_unchecked(app):
     )
 
 
+@pytest.mark.slow
 def test_a_rule_may_update_its_records_after_a_request(app):
     class Shadow(app(deployment())):
         max_disturbances = 1
@@ -113,6 +114,7 @@ def test_expected_rejection_counts_as_tested(app):
             cluster.kubectl.scale("web", 3)
 
 
+@pytest.mark.slow
 def test_rules_that_change_nothing_or_never_apply_fail(app):
     base = app(deployment())
 
@@ -170,6 +172,7 @@ def test_a_pass_summarizes_what_was_tried(app, tmp_path, monkeypatch):
     assert_documented(run_test(Shop).replace(f"{tmp_path}/", ""))
 
 
+@pytest.mark.slow
 def test_a_pass_names_unused_rules_and_missed_targets(app):
     @sometimes("kube")
     def web_has_ninety_pods(cluster):

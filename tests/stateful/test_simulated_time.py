@@ -53,6 +53,7 @@ def test_a_crashed_process_stays_down_until_it_is_healed(tank_simulation, fault)
     assert len(cluster.state.ready_pods("web")) == 4
 
 
+@pytest.mark.slow
 def test_a_failing_probe_stays_but_a_broken_watch_recovers(tank_simulation):
     cluster = tank_simulation()
     cluster.inject("lose_readiness")
@@ -112,6 +113,7 @@ def outage_deadline_machine(base):
     return Outage
 
 
+@pytest.mark.slow
 def test_an_outage_misses_its_deadline_until_the_manifest_is_fixed(app):
     trace = counterexample(outage_deadline_machine(app(deployment(replicas=1))))
     assert "and the limit is 90 s" in " ".join(trace.evidence)
@@ -120,6 +122,7 @@ def test_an_outage_misses_its_deadline_until_the_manifest_is_fixed(app):
     assert fixed.replay_trace(trace).outcome == "holds"
 
 
+@pytest.mark.slow
 def test_an_outage_that_ends_in_time_passes(app):
     toleration = """
       tolerations:
@@ -158,6 +161,7 @@ def test_time_waits_for_healthy_components_in_random_runs(app):
     )
 
 
+@pytest.mark.slow
 def test_stuck_rollout_misses_a_clock_based_deadline(app):
     trace = counterexample(rollout_deadline_machine(app(deployment()), "web:v1-bad"))
     assert replay(trace).outcome == "same"

@@ -30,6 +30,7 @@ def ready_images(cluster):
     return [pod.spec.containers[0].image for pod in cluster.state.serving_pods("web")]
 
 
+@pytest.mark.slow
 def test_a_rollout_to_a_slow_behaviour_completes(tank_simulation, app):
     slow = {"web:v2": Behaviour(opens_after=900)}
     cluster = tank_simulation(app(NODE, workload("Deployment")).manifests, behaviours=slow)
@@ -38,6 +39,7 @@ def test_a_rollout_to_a_slow_behaviour_completes(tank_simulation, app):
     assert ready_images(cluster) == ["web:v2"]
 
 
+@pytest.mark.slow
 def test_a_long_probe_delay_is_waited_for(tank_simulation, app):
     probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 800}"
     manifests = app(NODE, workload("Deployment", probe=probe)).manifests

@@ -158,6 +158,7 @@ def test_rules_with_their_own_state_are_shrunk_and_replayed():
     assert len(trace.actions) <= 2
 
 
+@pytest.mark.slow
 def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
     class Deleting(QuietMachine):
         @rule(data=st.data())
@@ -305,6 +306,7 @@ def test_a_wrong_option_is_one_clear_error(options, message):
         run(type(KubeMachine)("Wrong", (KubeMachine,), options))
 
 
+@pytest.mark.slow
 def test_a_misspelt_option_is_an_error():
     class Typo(KubeMachine):
         start_converge = True

@@ -32,6 +32,7 @@ spec:
 """
 
 
+@pytest.mark.slow
 def test_a_node_crash_stays_until_its_pods_are_unready(app):
     class Crash(app(deployment())):
         faults = {"crash_node": 1}
@@ -58,6 +59,7 @@ def test_the_other_cluster_models_have_timelines(app, machine):
     assert "CrashNode" in action_type_names(counterexample(Crash))
 
 
+@pytest.mark.slow
 def test_history_in_python_sees_a_replaced_pod(app):
     class History(app(deployment())):
         faults = {"cut_node": 1}
@@ -151,6 +153,7 @@ def test_a_request_fault_hits_a_request_that_a_rule_causes(app):
     assert "LoseAnswer" in action_type_names(counterexample(LostAnswer))
 
 
+@pytest.mark.slow
 def test_draws_bundles_and_initializers_are_enumerated(app):
     class Choices(app(deployment(replicas=3))):
         names = Bundle("names")
@@ -169,6 +172,7 @@ def test_draws_bundles_and_initializers_are_enumerated(app):
     assert counterexample(Choices).invariant == "delete_another"
 
 
+@pytest.mark.slow
 def test_teardown_runs_once_after_each_timeline(app):
     begun, ended = [], []
 
@@ -192,6 +196,7 @@ def test_teardown_runs_once_after_each_timeline(app):
     assert len(begun) > 3 and sorted(map(id, begun)) == sorted(map(id, ended))
 
 
+@pytest.mark.slow
 def test_the_example_database_replays_a_timeline_without_the_search(app, monkeypatch):
     class Crash(app(deployment())):
         faults = {"crash_node": 1}
@@ -250,6 +255,7 @@ def test_arguments_and_draws_shrink_to_the_boundary(app):
     assert call.text == "change(data=[50], replicas=8, tag='a')"
 
 
+@pytest.mark.slow
 def test_pass_reports_which_arguments_were_only_sampled(app):
     class Sampled(app(deployment())):
         max_disturbances = 1

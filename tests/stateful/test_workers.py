@@ -100,6 +100,7 @@ def test_a_truncated_pass_has_one_summary_for_any_number_of_workers(
     assert_no_child_is_left()
 
 
+@pytest.mark.slow
 def test_a_failure_has_one_trace_for_any_number_of_workers(base, accepted, whole_search):
     class TwoCordons(base):
         @invariant()
@@ -128,6 +129,7 @@ def test_any_exception_is_raised_in_the_process_of_the_test(base, accepted):
     assert_no_child_is_left()
 
 
+@pytest.mark.slow
 def test_the_timelines_of_a_dead_worker_are_played(base, accepted):
     parent = os.getpid()
 
@@ -143,6 +145,7 @@ def test_the_timelines_of_a_dead_worker_are_played(base, accepted):
     assert run_test(Dies) == shared
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("effect", ["list", "print", "log", "warning"])
 def test_a_late_side_effect_happens_as_in_one_process(base, accepted, capsys, caplog, effect):
     seen = []
@@ -267,6 +270,7 @@ def test_the_cpu_quota_of_a_container_limits_the_cores(tmp_path, monkeypatch):
         assert jobs.usable_cores() == cores
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     base, accepted, monkeypatch, number

@@ -101,6 +101,7 @@ def test_interrupted_simulation_reports_its_progress() -> None:
     assert str(answer.run).startswith("1 eviction in")
 
 
+@pytest.mark.slow
 def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: Any) -> None:
     workload, first, *rest = stateful_set_objects("db", "n2 n1 n1")
     first["status"] = pods("db", "n2", ready=False)[0]["status"]

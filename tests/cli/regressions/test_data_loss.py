@@ -58,6 +58,7 @@ def terminated_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress],
     yield update
 
 
+@pytest.mark.slow
 def test_sigterm_while_shrinking_reports_and_saves(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -169,6 +170,7 @@ def test_html_report_never_overwrites_its_trace(folder: Path, capsys: Printed) -
     assert linked.is_symlink()
 
 
+@pytest.mark.slow
 def test_html_report_overwrites_only_html_reports(folder: Path, capsys: Printed) -> None:
     path = save_counterexample(folder, capsys)
     notes = folder / "notes.txt"
@@ -180,6 +182,7 @@ def test_html_report_overwrites_only_html_reports(folder: Path, capsys: Printed)
     assert main(["show", str(path), "-o", "page.html"]) == 0
 
 
+@pytest.mark.slow
 def test_html_report_can_go_to_a_symlink_folder_or_device(folder: Path, capsys: Printed) -> None:
     path = save_counterexample(folder, capsys)
     (folder / "pages").mkdir()

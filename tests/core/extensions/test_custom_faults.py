@@ -135,6 +135,7 @@ def test_a_configuration_without_faults_gets_none(load):
     assert Restrictions().apply(model_named("kube"), config) == config
 
 
+@pytest.mark.slow
 def test_a_fault_can_be_added_to_each_model(load):
     load(RACKS.replace('add_rule("kube",', f"for model in {MODELS}: add_rule(model,"))
     model, state, outage = start_with_rack_outage("full", rack_outage=1)

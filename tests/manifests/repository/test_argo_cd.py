@@ -262,6 +262,7 @@ def test_a_change_that_breaks_an_application_set_removes_nothing(check):
     assert "removed:" not in out
 
 
+@pytest.mark.slow
 def test_an_unchanged_go_template_still_deploys_what_changes(helm, check):
     commit(FILES | application_set(elements("A"), name="{{ .env | lower }}", **STRICT))
     change = {"apps/a/shop.yaml": IDLE.replace("replicas: 0", "replicas: 0\n  minReadySeconds: 1")}

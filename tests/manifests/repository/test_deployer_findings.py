@@ -169,6 +169,7 @@ def test_a_source_that_is_no_longer_deployed_is_missing(kustomize):
     assert check_change(old, {"infra/kustomization.yaml": "resources: []"}) == [(MISSING, "error")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "is_found"), [("${B}", True), ("${A} ${B:=c} $${B}", False)])
 def test_an_undefined_variable_is_reported(kustomize, value, is_found):
     old = layout(sync(variables("settings")))
@@ -223,6 +224,7 @@ def accepting(text, finding_id):
     return text.replace("metadata: {", f"metadata: {{{annotations}, ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sound", "faulty", "finding_id"),
     [

@@ -60,6 +60,7 @@ def test_a_remote_reference_in_a_base_is_not_fetched(kustomize, server, field):
     assert unread(found) == {"kustomization prod": "unavailable"} and not requests
 
 
+@pytest.mark.slow
 def test_a_remote_resource_is_skipped_or_fetched_on_request(kustomize, server):
     files = BASE | {"base/kustomization.yaml": f"resources: [shop.yaml, '{server[0]}/far.yaml']"}
     files["base/kustomization.yaml"] += "\npatches: [{path: size.yaml}]"

@@ -29,12 +29,14 @@ def test_overlays_are_separate_and_their_base_is_not_judged(kustomize):
     assert {str(p): p.read_text() for p in Path().rglob("*") if p.is_file()} == OVERLAYS
 
 
+@pytest.mark.slow
 def test_overlays_are_combined_only_on_request(kustomize):
     files = {"db/kustomization.yaml": "namespace: dev\nresources: [db.yaml]"}
     assert len(replicas(read(OVERLAYS | files | {"db/db.yaml": shop().replace("shop", "db")}))) == 3
     assert replicas(read_repository(["dev", "db"])) == [{"dev/shop": 2, "dev/db": 2}]
 
 
+@pytest.mark.slow
 def test_another_revision_renders_only_what_differs(kustomize, monkeypatch):
     write(OVERLAYS)
     renderer, commands = Renderer(), []

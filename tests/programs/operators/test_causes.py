@@ -74,6 +74,7 @@ def test_rejected_requests_are_distinguished_by_resource_and_field(tmp_path, wor
     ]
 
 
+@pytest.mark.slow
 def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_exception(
     tmp_path, monkeypatch
 ):
@@ -89,6 +90,7 @@ def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_except
     assert first != causes("other line", "\n        raise KeyError('a')")
 
 
+@pytest.mark.slow
 def test_a_runner_needs_only_a_name_and_a_run_method(tmp_path):
     python = hunt_for(tmp_path, LEAKS)
 

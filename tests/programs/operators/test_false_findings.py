@@ -49,6 +49,7 @@ def test_log_file_is_harmless(tmp_path):
     assert (outcome.written_files, outcome.cluster.broken) == (("log",), ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gives_up", [True, False])
 def test_denied_read_after_restart_is_a_finding_only_while_retried(tmp_path, gives_up):
     source = f"""{CREATES_MAP}
@@ -74,6 +75,7 @@ def test_error_loop_without_a_pause_names_the_error(tmp_path):
         run_creation_scenario(hunt_for(tmp_path, source))
 
 
+@pytest.mark.slow
 def test_missing_token_file_is_undecided(tmp_path):
     source = """
     import logging
@@ -107,6 +109,7 @@ def test_handlers_imported_by_the_main_block_are_registered(tmp_path):
     assert run_creation_scenario(hunt_for(tmp_path, source)).cluster.created
 
 
+@pytest.mark.slow
 def test_module_patched_into_a_library_applies_at_every_start(tmp_path, monkeypatch):
     library = tmp_path / "site-packages" / "naming"
     library.mkdir(parents=True)

@@ -172,6 +172,7 @@ def test_file_that_is_not_an_operator_is_bad_input(
         hunt_for_operator(tmp_path / "operator.py").go(Budget(steps=1), 0)
 
 
+@pytest.mark.slow
 def test_kopf_with_an_unknown_registry_gets_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     kopf = pytest.importorskip("kopf", reason="pip install kopf")
     classes = type(kopf.OperatorRegistry()._watching).__mro__

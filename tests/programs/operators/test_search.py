@@ -167,6 +167,7 @@ def test_the_secrets_of_a_script_are_not_saved(tmp_path):
     assert "stringData" in trace.made_by["plan"] and "hunter2" not in trace.made_by["plan"]
 
 
+@pytest.mark.slow
 def test_a_plan_is_stored_under_its_released_keys_and_read_back():
     config = load_cluster_config([str(EXAMPLES)])
     operations = GeneratedUser(config).scenarios()[0].operations

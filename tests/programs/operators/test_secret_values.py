@@ -65,6 +65,7 @@ def test_operator_trace_hides_secrets_and_replays_with_same_evidence(tmp_path, a
     assert (replayed.outcome, replayed.findings[0].evidence) == ("same", trace.evidence)
 
 
+@pytest.mark.slow
 def test_an_operator_is_issued_no_token(tmp_path):
     source = """
     def reconcile(site):

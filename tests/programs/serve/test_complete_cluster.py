@@ -238,6 +238,7 @@ def test_events_and_default_roles_are_written_through_a_replicated_etcd():
     assert client.get("clusterroles/view")["rules"] and not client.session.broken
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_allowed", "phase"), [(True, "Running"), (False, "Pending")])
 def test_a_secret_that_a_job_would_create_gets_a_placeholder(client, is_allowed, phase):
     role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole"}

@@ -101,6 +101,7 @@ def test_no_token_reaches_a_recording(secure, tmp_path):
     assert all(token.rpartition(".")[2] not in text for token in (robot, secure.token))
 
 
+@pytest.mark.slow
 def test_the_python_client_loads_the_in_cluster_configuration(secure):
     from kubernetes import client
     from kubernetes.config.incluster_config import InClusterConfigLoader

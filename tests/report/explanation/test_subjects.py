@@ -92,6 +92,7 @@ def test_blocked_node_replacement_names_the_budget(tank_simulation, trace_of):
     assert_documented(str(caught.value))
 
 
+@pytest.mark.slow
 def test_wait_without_a_query_names_the_broken_workload(tank_simulation, trace_of):
     objects = workload("db", 1), workload("web", 1, LIMITED)
     cluster = start(tank_simulation, *objects, behaviours=TOO_LARGE)
@@ -167,6 +168,7 @@ def test_earlier_rejections_are_not_the_cause_of_a_later_outage(tank_simulation)
         assert not cluster.kubectl.apply(invalid)
 
 
+@pytest.mark.slow
 def test_claim_about_metadata_has_no_cause(tank_simulation, trace_of):
     cluster = start(tank_simulation, workload("web", 1, LIMITED), behaviours=TOO_LARGE)
     cluster.kubectl.scale("web", 2)
@@ -220,6 +222,7 @@ def test_load_balancer_excludes_the_nodes_of_the_pods(tank_simulation):
     assert line_of(found) == "externalTrafficPolicy: Local"
 
 
+@pytest.mark.slow
 def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
     cluster = start(tank_simulation, workload("web", 1), *gate())
     cluster.kubectl.scale("gate", 0)
@@ -231,6 +234,7 @@ def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
     assert "scaled Deployment gate from 1 to 0" in scaled
 
 
+@pytest.mark.slow
 def test_bars_and_cause_follow_the_needs_of_a_claim(tank_simulation, trace_of, tmp_path):
     objects = workload("web", 1), service("web"), workload("db", 1), service("db")
     cluster = start(tank_simulation, *objects)
@@ -264,6 +268,7 @@ TestShop = Shop.TestCase
 """
 
 
+@pytest.mark.slow
 def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simulation):
     Path("app.yaml").write_text(yaml.safe_dump_all([node("n1"), *gate()]))
     cluster = tank_simulation("app.yaml")
@@ -279,6 +284,7 @@ def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simu
     assert "the webhook intercepts its own pods (app.yaml:" in cause(trace)
 
 
+@pytest.mark.slow
 def test_explanation_follows_a_change_of_the_manifests(tmp_path):
     def write(prefix, limit):
         web = workload("web", 1, {"resources": {"limits": {"memory": limit}}})

@@ -247,6 +247,7 @@ def test_packing_leaves_room_for_pods_that_need_the_node(cluster, other):
     assert most == (2 if other["kind"] == "DaemonSet" else 3)
 
 
+@pytest.mark.slow
 def test_twelve_workloads_need_few_placements(cluster):
     config = cluster(*(workload(f"w{n}", 3, 150) for n in range(12)), zones="abcab")
     layouts = list(reached_layouts(config))
@@ -264,6 +265,7 @@ def test_nodes_are_chosen_by_name_and_not_if_tainted(cluster):
     assert where(converged(placement.config)) == {"x.y": 3}
 
 
+@pytest.mark.slow
 def test_volumes_that_wait_for_their_pods_do_not_prevent_a_plan(cluster):
     storage_class = {
         "apiVersion": "storage.k8s.io/v1",

@@ -77,6 +77,7 @@ def test_every_request_is_failed_in_each_allowed_way(no_recovery_phase):
     assert not any(type(each) is Crash for each in actions)
 
 
+@pytest.mark.slow
 def test_two_deviations_are_tried_only_after_all_single_ones(no_recovery_phase):
     def at_most_one_is_down(plane):
         if sum(not process.up for process in plane.processes.values()) > 1:

@@ -153,6 +153,7 @@ def test_mismatched_or_corrupt_checkpoint_is_rejected(tmp_path: Path) -> None:
         search_counts(means=means)
 
 
+@pytest.mark.slow
 def test_undeclared_access_by_a_rule_is_detected() -> None:
     model = evolve(LOCK, rules=(evolve(TURN, touches=lambda action: ("0", "1")),))
     searched = explore(evolve(QUESTION, model=model)).searched

@@ -78,6 +78,7 @@ def test_applicable_extension_file_gets_no_warning(wavetank, example, options):
     assert "nothing in it" not in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("jobs", ["1", "2"])
 def test_an_invariant_that_no_configuration_needs_is_undecided(with_file, jobs):
     done = with_file(NEVER_NEEDED, *RAFT, "--invariant", "for_seven", "--jobs", jobs)

@@ -28,6 +28,7 @@ def test_a_recipe_builds_the_same_valid_cluster_again(subject):
     assert KUBE.start(build_cluster({"subject": subject}).config).names
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_scenarios():
     def scenarios():
         search = ScenarioSearch(Checker.of(KUBE, ()), Random(5))

@@ -137,6 +137,7 @@ def test_kubelet_actions_are_skipped_if_its_node_is_not_added() -> None:
     assert not Run(KUBE, start.config, Checker.of(KUBE, ())).try_step(CatchUp("kubelet-n4"))
 
 
+@pytest.mark.slow
 def test_shrinking_prefers_one_write_and_one_client() -> None:
     order = HuntRequest.of(defect="E5")
     trace = read_trace(next(Path("traces").glob("etcd-E5-*.json")))

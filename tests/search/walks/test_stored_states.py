@@ -3,6 +3,8 @@
 from itertools import islice
 from random import Random
 
+import pytest
+
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk
@@ -14,5 +16,6 @@ def stored_states(limit):
     return sum(pool.size() for _, pool in walk._pools)
 
 
+@pytest.mark.slow
 def test_a_limit_evicts_states():
     assert stored_states(10) < stored_states(None) / 2
