@@ -1,6 +1,7 @@
 """Settings and fixtures of the whole test suite."""
 
 import gc
+import signal
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -19,6 +20,7 @@ from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job starts without it
 
 settings.register_profile(  # the machine may be busy
     "suite", settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow]

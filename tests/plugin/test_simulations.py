@@ -126,3 +126,12 @@ def test_a_pass_says_what_it_assumed(tmp_path):
     assert_documented(crash)
     assert "start-up 45 s" in slow and slow.endswith("assumed to exist: Secret default/db")
     assert "1 failed, 2 passed" in output and "did you mean 'kubectl.set_load'?" in output
+
+
+@pytest.mark.slow
+def test_passes_with_the_same_assumptions_share_a_line(tmp_path):
+    tests = (f"def test_{name}(tank_simulation): tank_simulation().run_for(1)\n" for name in "ab")
+    (tmp_path / "test_plain.py").write_text("".join(tests))
+    short, verbose = (run_pytest_in_fork(tmp_path, each).stdout.str() for each in ("-q", "-v"))
+    assert "2 runs of plain tests; assumed one placement" in short
+    assert (short.count("(kube): 1 run"), verbose.count("(kube): 1 run")) == (0, 2)

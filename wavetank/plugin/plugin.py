@@ -357,6 +357,17 @@ def pytest_runtest_makereport(
     return report
 
 
+def _group_by_assumptions(lines: list[str]) -> list[str]:
+    """Merge the summary lines of plain tests that assume the same."""
+    groups: dict[str, list[str]] = {}
+    for line in lines:
+        groups.setdefault(line.partition("; assumed ")[2], []).append(line)
+    return [
+        group[0] if len(group) == 1 else f"{len(group)} runs of plain tests; assumed {assumed}"
+        for assumed, group in groups.items()
+    ]
+
+
 def pytest_terminal_summary(terminalreporter: Any) -> None:
     """Print each hunt's summary, and each saved trace with the command that replays it."""
     properties = [
@@ -367,6 +378,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         for name, value in report.user_properties
     ]
     lines = [value for name, value in properties if name == "wavetank hunt"]
+    plain = [value for name, value in properties if name == "wavetank plain test"]
+    lines += plain if terminalreporter.verbosity > 0 else _group_by_assumptions(plain)
     for path, command in sorted({value for name, value in properties if name == "wavetank trace"}):
         lines += [f"saved {path}", f"  replay: {command}"]
         lines.append(f"  view:   {command.replace(' replay ', ' show ', 1)}")

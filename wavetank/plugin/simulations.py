@@ -141,7 +141,7 @@ def finish_simulations(item: pytest.Item) -> None:
     """End the machines of a test that has passed, and add their lines to the summary."""
     if factory := factory_of(item):
         factory.finish()
-        item.user_properties.extend(("wavetank hunt", line) for line in factory.describe())
+        item.user_properties.extend(("wavetank plain test", line) for line in factory.describe())
 
 
 def traces_of_failure(item: pytest.Item, error: BaseException) -> list[Trace]:
