@@ -67,3 +67,17 @@ def test_a_namespace_that_only_the_code_names(
     done = wavetank("hunt", "--operator", str(operator), str(path), "--steps", "1", "--no-save")
     assert done.returncode == code
     assert message in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(
+    "asked",
+    [
+        "pods: [{limits: {a.io/gpu: 1}}]",
+        "requests: {a.io/gpu: 1}",
+        "accelerator: {resourceName: a.io/gpu, nodeSelector: {a.io/model: x}}",
+        "devices: [{name: a.io/gpu}]",
+    ],
+)
+def test_generated_nodes_have_the_extended_resources_that_a_sample_names(tmp_path, asked):
+    node = _cluster_for(tmp_path, f"{{image: a.io/web, {asked}}}").nodes[0]
+    assert [each for each in node.status.allocatable if "/" in each] == ["a.io/gpu"]

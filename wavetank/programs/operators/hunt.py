@@ -204,6 +204,9 @@ class OperatorHunt:
             )
             loop.run(TriageStrategy(self, strategy, self.ledger, findings), on_progress)
             found = self.ledger.counterexamples
+        if found and self._first:  # it may be why the operator took that path
+            for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
+                self.notes[f"still pending without faults: {pod}"] = None
         edits = undecided_edits(self.oracle, self._order.operations)
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         return OperatorHuntResult(
@@ -341,7 +344,7 @@ class OperatorHunt:
 
     def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the plans that a search runs, in order."""
-        yield from self._order.attempts(seed)
+        yield from self._order.attempts(seed, lambda: loop.is_out_of_time)
 
     def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
         """Count a run of the search. Without faults, also note what keeps it from being a pass."""

@@ -11,6 +11,7 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.namespaces import current_namespace
+from wavetank.invariants.served.final_state import object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.model.api.config import Secret
@@ -62,7 +63,7 @@ def load_operator_cluster(
         manifests = without_finished_and_hooks(read_with_samples(paths, tell, skipped))
         own_nodes.extend(manifests.of_kind("Node"))
         own_storage.extend(each for each in manifests.objects if each.kind in _STORAGE_KINDS)
-        for note in _describe_samples_without_crd(manifests):
+        for note in (*_describe_samples_without_crd(manifests), *_describe_statuses(manifests)):
             tell(note)
         if deployment is not None:
             manifests = evolve(
@@ -102,6 +103,23 @@ def _describe_samples_without_crd(manifests: Manifests) -> Iterator[str]:
         if kinds and each.kind not in kinds:
             hint = did_you_mean(each.kind, kinds)
             yield f"not tested: {each.title}, because no CRD defines its kind{hint}"
+
+
+def _describe_statuses(manifests: Manifests) -> Iterator[str]:
+    """Yield a line for each sample with a status that the operator will take for its own."""
+    without_subresource = {
+        (f"{crd.spec.group}/{version.name}", crd.spec.names.kind)
+        for crd in manifests.of_kind(CustomResourceDefinition.kind)
+        for version in crd.spec.versions
+        if "status" not in version.subresources
+    }
+    for each in (each for each in manifests.objects if isinstance(each, CustomResource)):
+        data = encode_object(each)
+        if data.get("status") and (data["apiVersion"], data["kind"]) in without_subresource:
+            yield (
+                f"{object_name(each)} is created with the sample's status, because its CRD has no "
+                "status subresource; remove that status if it is only an illustration"
+            )
 
 
 def _with_manager_annotations(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:

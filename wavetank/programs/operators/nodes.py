@@ -20,6 +20,8 @@ EXTENDED_RESOURCE_AMOUNT = 64
 """The amount of each extended resource, such as a GPU, that a custom resource asks for."""
 
 _HOSTNAME_LABEL = "kubernetes.io/hostname"
+_RESOURCE_FIELD = re.compile("limits|requests|resource|accelerator|gpu|device", re.IGNORECASE)
+_EXTENDED_RESOURCE = re.compile(r"[a-z0-9][-.a-z0-9]*/[A-Za-z0-9][-.\w]*")
 _OBJECT_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,61}[a-z0-9])?")
 
 
@@ -27,11 +29,7 @@ def with_nodes_for_samples(config: KubeConfig) -> KubeConfig:
     """Return large nodes, with the labels and extended resources that custom resources ask for."""
     specs = [each.spec for each in config.objects if isinstance(each, CustomResource)]
     labels = {k: v for k, v in _nested_map_entries(specs, "nodeSelector") if isinstance(v, str)}
-    wanted = NODE_CAPACITY | {
-        name: EXTENDED_RESOURCE_AMOUNT
-        for name, _ in _nested_map_entries(specs, "limits")
-        if "/" in name
-    }
+    wanted = NODE_CAPACITY | dict.fromkeys(_extended_resources(specs), EXTENDED_RESOURCE_AMOUNT)
 
     def enlarged(node: Node) -> Node:
         has = node.status.allocatable
@@ -83,6 +81,17 @@ def _names_in_samples(config: KubeConfig, *fields: str) -> set[str]:
     specs = [each.spec for each in config.objects if isinstance(each, CustomResource)]
     values = (value for field in fields for value in _nested_values(specs, field))
     return {each for each in values if isinstance(each, str) and _OBJECT_NAME.fullmatch(each)}
+
+
+def _extended_resources(data: Any, field: str = "") -> Iterator[str]:
+    """Yield the names in ``limits: {a.io/gpu: 1}``, ``resourceName: a.io/gpu`` and the like."""
+    if _RESOURCE_FIELD.search(field):
+        texts = (*data, *data.values()) if isinstance(data, Mapping) else (data,)
+        yield from (e for e in texts if isinstance(e, str) and _EXTENDED_RESOURCE.fullmatch(e))
+    for key, value in data.items() if isinstance(data, Mapping) else ():
+        yield from _extended_resources(value, key)
+    for each in data if isinstance(data, list | tuple) else ():
+        yield from _extended_resources(each, field)
 
 
 def _nested_map_entries(data: Any, field: str) -> Iterator[tuple[str, Any]]:

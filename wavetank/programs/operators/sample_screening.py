@@ -14,6 +14,7 @@ from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.request_text import describe_remedies
 from wavetank.programs.operators.results import SkippedSample
 from wavetank.programs.operators.screening import describe_awaited, first_run_doubts
+from wavetank.programs.operators.summary import OperatorHuntCoverage
 
 Samples = Sequence[CustomResource]
 
@@ -60,17 +61,22 @@ class SampleScreening:
             if sample in good and not is_out_of_time() and (why := self._given_up(sample, good)):
                 good.remove(sample)
                 troubled[index] = [sample], why, False
+        works = bool(good and troubled) and self._has_effect(good)
         for index, (tried, why, is_fatal) in sorted(troubled.items()):
-            if not (good or is_fatal):
+            if not (works or is_fatal):
                 self.usable.append(samples[index])
             elif why == _VIOLATES:
                 self.failing.append(tried)
                 why = "only its creation was tested, because that violates an invariant"
-            if good or is_fatal:
+            if works or is_fatal:
                 self.skipped.append(SkippedSample(object_name(samples[index]), why))
         self.usable += (each for each in samples if each in good)
         if not self.usable:
             raise unusable_samples_error(self.skipped)
+
+    def _has_effect(self, samples: Samples) -> bool:
+        """Return False for mere configuration, which tests nothing without the other samples."""
+        return self._create(samples).cluster.last_effect is not None
 
     def _is_clean(self, samples: Samples) -> bool:
         """Return whether nothing failed. The work on one sample can mask the retries of another."""
@@ -122,6 +128,9 @@ class SampleScreening:
         doubts = first_run_doubts(self._oracle, outcome)
         if cluster.broken and (doubts or cluster.recent_writes):
             return _VIOLATES, False
+        pending = OperatorHuntCoverage.of(cluster).pending_pods if doubts else ()
+        if pending and not any(pod in doubt for pod in pending for doubt in doubts):
+            doubts.append(f"still pending: {pending[0]}")
         advice = "add what it needs to the manifests, or leave it out"
         if cluster.refused:
             advice = describe_remedies([*cluster.refused])

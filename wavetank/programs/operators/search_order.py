@@ -6,7 +6,8 @@ damage: deleting a resource erases a failed creation.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
 from itertools import chain, count, islice
 
 from wavetank.core.support.round_robin import interleave
@@ -65,6 +66,10 @@ def _required_operation_category(operation: UserOperation) -> str:
     return {"PATCH": "an edit", UPGRADE_OPERATION.method: "the upgrade"}.get(operation.method, "")
 
 
+class _OutOfTimeError(Exception):
+    """The time ran out during runs that are not yielded, so the hunt could not notice."""
+
+
 class SearchOrder:
     """The runs of one hunt. ``screening`` decides whether user operations can test anything.
 
@@ -83,6 +88,7 @@ class SearchOrder:
     ) -> None:
         self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
         self._has_upgrade = has_upgrade
+        self._is_out_of_time: Callable[[], bool] = lambda: False
         self._tried: set[PlanWithFaults] = set()
         self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
@@ -122,8 +128,21 @@ class SearchOrder:
         faults = self.single_faults.get(self.scenarios[0].operations, ())
         return any(each.what == FAILOVER.what for each in faults)
 
-    def attempts(self, seed: int) -> Iterator[PlanWithFaults]:
+    def attempts(
+        self, seed: int, is_out_of_time: Callable[[], bool] = lambda: False
+    ) -> Iterator[PlanWithFaults]:
         """Yield the first scenario, then its opening faults among the others, then all the rest."""
+        self._is_out_of_time = is_out_of_time
+        with suppress(_OutOfTimeError):
+            yield from self._attempts(seed)
+
+    def _is_usable(self, plan: OperatorPlan, *, is_scenario: bool) -> bool:
+        """Screen a plan, which takes runs even if it is then left out."""
+        if self._is_out_of_time():
+            raise _OutOfTimeError
+        return self._screening.is_usable(plan, is_scenario=is_scenario)
+
+    def _attempts(self, seed: int) -> Iterator[PlanWithFaults]:
         first = self.scenarios[0]
         start = OperatorPlan(seed, first.operations)
         yield start, ()
@@ -197,7 +216,7 @@ class SearchOrder:
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[PlanWithFaults]:
         """Yield a scenario without faults, then with the stale read that is most likely to harm."""
         plan = OperatorPlan(seed, scenario.operations)
-        if self._screening.is_usable(plan, is_scenario=True):
+        if self._is_usable(plan, is_scenario=True):
             yield plan, ()
             yield from self._untried((plan, (each,)) for each in self._urgent(plan))
 
@@ -249,7 +268,7 @@ class SearchOrder:
         skipped = 0
         for number in count(seed * 100_000):
             plan = OperatorPlan(number, self._user.random_operations(number))
-            is_usable = self._screening.is_usable(plan, is_scenario=False)
+            is_usable = self._is_usable(plan, is_scenario=False)
             if is_usable and plan.operations not in seen:
                 seen.add(plan.operations)
                 yield plan, ()

@@ -15,6 +15,7 @@ import warnings
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from traceback import walk_tb
 from types import ModuleType
@@ -90,7 +91,14 @@ def _import_file(path: Path) -> ModuleType:
     while (root / "__init__.py").is_file():
         root, parts = root.parent, [root.name, *parts]
     own_packages.add(parts[0])
-    sys.path[:0] = dict.fromkeys((str(path.parent), str(root)))
+    folders = [str(path.parent), str(root)]
+    namesake = PathFinder.find_spec(parts[0], folders[:1]) if len(parts) > 1 else None
+    if namesake is not None and namesake.origin:  # only one of the two can have that name
+        if _needs_enclosing_package(path, namesake):
+            folders.reverse()
+        else:
+            parts = [path.stem]
+    sys.path[:0] = dict.fromkeys(folders)
     if len(parts) > 1 and parts[0] not in sys.modules and all(map(str.isidentifier, parts)):
         return importlib.import_module(".".join(parts).removesuffix(".__init__"))
     name = path.stem if path.stem not in sys.modules else f"wavetank_operator_{path.stem}"
@@ -107,6 +115,15 @@ def _import_file(path: Path) -> ModuleType:
             )
         raise
     return module
+
+
+def _needs_enclosing_package(path: Path, namesake: ModuleSpec) -> bool:
+    """Return whether a file imports from its package, not from a sibling of the same name."""
+    pattern = r"from\s+\."
+    if namesake.submodule_search_locations is None:
+        pattern += rf"|(from|import)\s+{re.escape(namesake.name)}\."
+    is_itself = path.samefile(str(namesake.origin))
+    return is_itself or bool(re.search(rf"(?m)^\s*({pattern})", path.read_text(errors="replace")))
 
 
 def _import_as_main_block(module: ModuleType) -> None:
