@@ -1,6 +1,7 @@
 """Layouts and samples that public operators have, and what a hunt says about them."""
 
 import pytest
+import yaml
 
 from tests.programs.operators.support import (
     CASES,
@@ -11,10 +12,12 @@ from tests.programs.operators.support import (
 )
 from tests.programs.operators.test_accepted_findings import write_operator, write_samples
 from wavetank.checks.known_findings import KnownFindings
+from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.screening import UserOperationScreening
+from wavetank.programs.operators.user_operations import MAX_EDIT_SCENARIOS
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.loop import SearchLoop
 
@@ -99,3 +102,40 @@ def test_a_status_that_is_created_with_its_sample_is_noted(tmp_path, subresource
     notes = []
     load_operator_cluster([str(path)], tell=notes.append)
     assert sum("created with the sample's status" in each for each in notes) == count
+
+
+@pytest.mark.slow
+def test_denied_edits_of_one_part_of_the_spec_do_not_delay_a_verdict(tmp_path, monkeypatch):
+    def deny_template(self, plan, whole):  # as a webhook would, unknown to the schema
+        return "immutable" if "template" in plan.operations[-1].target_field else ""
+
+    monkeypatch.setattr(UserOperationScreening, "_objection", deny_template)
+    counts = {f"n{number}": 1 for number in range(20)}
+    manifest = write_samples(tmp_path, home={"template": counts, "title": "a"})
+    definition, sample = yaml.safe_load_all(manifest.read_text())
+    fields = {each: {"type": "integer"} for each in counts}
+    template = {"type": "object", "properties": fields}
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = {
+        "type": "object",
+        "required": ["template", "title"],
+        "properties": {"template": template, "title": {"type": "string"}},
+    }
+    manifest.write_text(yaml.safe_dump_all([definition, sample]))
+    body = "        ensure(site, '/api/v1', 'configmaps', data={'a': site['spec']['title']})"
+    program = OperatorProgram(write_operator(tmp_path, body))
+    hunt = OperatorHunt(program, case_config(manifest, controllers="garbagecollector"))
+    result = hunt.go(Budget(steps=1), 0)
+    assert result.is_complete and len(result.coverage.untested) == MAX_EDIT_SCENARIOS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reads_namespace", [True, False])
+def test_a_generated_namespace_is_named_as_a_possible_cause(tmp_path, reads_namespace):
+    text = (CASES / "site.yaml").read_text().replace("namespace: default", "namespace: team")
+    (manifest := tmp_path / "site.yaml").write_text(text)
+    body = "        request('GET', '/api/v1/namespaces/team')\n" * reads_namespace
+    body += "        request('GET', under(site, '/api/v1', 'secrets/owner'))"
+    hunt = OperatorHunt(OperatorProgram(write_operator(tmp_path, body)), case_config(manifest))
+    with pytest.raises(BadInput, match="does not find Secret") as raised:
+        hunt.go(Budget(steps=1), 0)
+    assert ("Namespace team exists from the start" in str(raised.value)) == reads_namespace

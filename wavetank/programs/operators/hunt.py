@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.known_findings import KnownFindings
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.renamed import present_names
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
@@ -51,6 +52,7 @@ from wavetank.programs.operators.user_operations import (
     UserOperationSource,
 )
 from wavetank.programs.operators.volume_expansion import with_volume_expansion
+from wavetank.programs.operators.watch_scope import describe_bare_namespaces
 from wavetank.programs.serve.fault_schedule import (
     FAILOVER,
     FAULT_TYPES,
@@ -153,7 +155,10 @@ class OperatorHunt:
         is_first, self._is_screened = not self._is_screened, True
         outcome = self.oracle.fault_free(plan)
         if is_first and not (outcome.cluster.is_wrong or outcome.cluster.session.broken):
-            reject_incomplete_input(self.runner.name, outcome)
+            try:
+                reject_incomplete_input(self.runner.name, outcome)
+            except BadInput as error:
+                raise BadInput(f"{error}{describe_bare_namespaces(outcome.cluster)}") from None
             self._reject_idle_operator(outcome)
         if is_first and self.ledger and REJECTED_REQUEST_INVARIANT in outcome.cluster.broken:
             # That finding must not keep faults out of every run.

@@ -15,6 +15,7 @@ from wavetank.programs.operators.request_text import describe_remedies
 from wavetank.programs.operators.results import SkippedSample
 from wavetank.programs.operators.screening import describe_awaited, first_run_doubts
 from wavetank.programs.operators.summary import OperatorHuntCoverage
+from wavetank.programs.operators.watch_scope import describe_bare_namespaces
 
 Samples = Sequence[CustomResource]
 
@@ -124,7 +125,7 @@ class SampleScreening:
         if outcome.ended and not cluster.is_wrong:
             return f"the operator exits: {outcome.ended[0]}", True
         if not cluster.is_wrong and cluster.selected is None and (why := describe_awaited(outcome)):
-            return why, True
+            return why + describe_bare_namespaces(cluster), True
         doubts = first_run_doubts(self._oracle, outcome)
         if cluster.broken and (doubts or cluster.recent_writes):
             return _VIOLATES, False

@@ -66,6 +66,11 @@ def _required_operation_category(operation: UserOperation) -> str:
     return {"PATCH": "an edit", UPGRADE_OPERATION.method: "the upgrade"}.get(operation.method, "")
 
 
+def _edited_part(edit: UserOperation) -> tuple[str, ...]:
+    """Return the path of the resource, and the top-level field of its spec."""
+    return edit.path, *edit.target_field.partition("[")[0].split(".")[:2]
+
+
 class _OutOfTimeError(Exception):
     """The time ran out during runs that are not yielded, so the hunt could not notice."""
 
@@ -162,6 +167,7 @@ class SearchOrder:
         yield from interleave((opening, fault_free, fault_free))
         minor = [each for each in self.scenarios if each.is_minor]
         edits = [each for each in minor if each.operations[-1].method == "PATCH"]
+        yield from self._until_usable_edit(seed, edits)
         del edits[MAX_EARLY_EDITS - MAX_EDIT_SCENARIOS :]
         early = chain(
             (run for each in edits for run in self._fault_free(seed, each)),
@@ -216,9 +222,22 @@ class SearchOrder:
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[PlanWithFaults]:
         """Yield a scenario without faults, then with the stale read that is most likely to harm."""
         plan = OperatorPlan(seed, scenario.operations)
-        if self._is_usable(plan, is_scenario=True):
+        if plan.operations not in self.single_faults and self._is_usable(plan, is_scenario=True):
             yield plan, ()
             yield from self._untried((plan, (each,)) for each in self._urgent(plan))
+
+    def _until_usable_edit(self, seed: int, edits: Iterable[Scenario]) -> Iterator[PlanWithFaults]:
+        """Yield an edit of each other part of the spec, as long as all edits have been denied.
+
+        A webhook may make a whole pod template immutable, and its edits would use up the budget.
+        """
+        for scenario in edits:
+            if "an edit" not in self.omissions():
+                return
+            if _edited_part(scenario.operations[-1]) not in map(
+                _edited_part, self._screening.untested
+            ):
+                yield from self._fault_free(seed, scenario)
 
     def _substitutes(self, seed: int, scenarios: Iterable[Scenario]) -> Iterator[PlanWithFaults]:
         """Yield other values for the fields whose guessed value has tested nothing."""

@@ -1,9 +1,10 @@
-"""Recognizes an operator that is idle because it watches another namespace than the samples'."""
+"""Recognizes an operator that does not work because of the namespaces of its samples."""
 
 from __future__ import annotations
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.routes import parse_api_path
+from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.request_text import format_names
@@ -28,6 +29,25 @@ def reject_unwatched_samples(name: str, cluster: OperatorCluster) -> None:
         f"{name}: the operator watches only namespace {format_names(sorted(watched))}, but the "
         f"samples are in {format_names(sorted(used))}; set their metadata.namespace, or pass "
         f"--namespace {min(watched)} if they have none"
+    )
+
+
+def describe_bare_namespaces(cluster: OperatorCluster) -> str:
+    """Return a hint for an error if the operator may mean to create a sample's Namespace, or ""."""
+    used = {each.metadata.namespace for each in custom_resources_in(cluster.session.plane)}
+    paths = {where.partition(" ")[2].partition("?")[0] for _, where in cluster.fate.counts}
+    bare = [
+        meta.name
+        for meta in (each.metadata for each in cluster.config.objects if each.kind == "Namespace")
+        if meta.name in used.difference(SYSTEM_NAMESPACES)
+        and f"/api/v1/namespaces/{meta.name}" in paths
+        and set(meta.labels) <= {"kubernetes.io/metadata.name"}
+    ]
+    if not bare:
+        return ""
+    return (
+        f"; the cause may be that Namespace {format_names(bare)} exists from the start, without "
+        "labels: if the operator should create it, leave out the samples in it"
     )
 
 
