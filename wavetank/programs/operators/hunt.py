@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.known_findings import KnownFindings
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.renamed import present_names
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
@@ -51,6 +52,7 @@ from wavetank.programs.operators.user_operations import (
     UserOperationSource,
 )
 from wavetank.programs.operators.volume_expansion import with_volume_expansion
+from wavetank.programs.operators.watch_scope import describe_bare_namespaces
 from wavetank.programs.serve.fault_schedule import (
     FAILOVER,
     FAULT_TYPES,
@@ -153,7 +155,10 @@ class OperatorHunt:
         is_first, self._is_screened = not self._is_screened, True
         outcome = self.oracle.fault_free(plan)
         if is_first and not (outcome.cluster.is_wrong or outcome.cluster.session.broken):
-            reject_incomplete_input(self.runner.name, outcome)
+            try:
+                reject_incomplete_input(self.runner.name, outcome)
+            except BadInput as error:
+                raise BadInput(f"{error}{describe_bare_namespaces(outcome.cluster)}") from None
             self._reject_idle_operator(outcome)
         if is_first and self.ledger and REJECTED_REQUEST_INVARIANT in outcome.cluster.broken:
             # That finding must not keep faults out of every run.
@@ -204,6 +209,9 @@ class OperatorHunt:
             )
             loop.run(TriageStrategy(self, strategy, self.ledger, findings), on_progress)
             found = self.ledger.counterexamples
+        if found and self._first:  # it may be why the operator took that path
+            for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
+                self.notes[f"still pending without faults: {pod}"] = None
         edits = undecided_edits(self.oracle, self._order.operations)
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         return OperatorHuntResult(
@@ -341,7 +349,7 @@ class OperatorHunt:
 
     def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the plans that a search runs, in order."""
-        yield from self._order.attempts(seed)
+        yield from self._order.attempts(seed, lambda: loop.is_out_of_time)
 
     def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
         """Count a run of the search. Without faults, also note what keeps it from being a pass."""

@@ -6,7 +6,8 @@ damage: deleting a resource erases a failed creation.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
 from itertools import chain, count, islice
 
 from wavetank.core.support.round_robin import interleave
@@ -65,6 +66,15 @@ def _required_operation_category(operation: UserOperation) -> str:
     return {"PATCH": "an edit", UPGRADE_OPERATION.method: "the upgrade"}.get(operation.method, "")
 
 
+def _edited_part(edit: UserOperation) -> tuple[str, ...]:
+    """Return the path of the resource, and the top-level field of its spec."""
+    return edit.path, *edit.target_field.partition("[")[0].split(".")[:2]
+
+
+class _OutOfTimeError(Exception):
+    """The time ran out during runs that are not yielded, so the hunt could not notice."""
+
+
 class SearchOrder:
     """The runs of one hunt. ``screening`` decides whether user operations can test anything.
 
@@ -83,6 +93,7 @@ class SearchOrder:
     ) -> None:
         self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
         self._has_upgrade = has_upgrade
+        self._is_out_of_time: Callable[[], bool] = lambda: False
         self._tried: set[PlanWithFaults] = set()
         self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
@@ -122,8 +133,21 @@ class SearchOrder:
         faults = self.single_faults.get(self.scenarios[0].operations, ())
         return any(each.what == FAILOVER.what for each in faults)
 
-    def attempts(self, seed: int) -> Iterator[PlanWithFaults]:
+    def attempts(
+        self, seed: int, is_out_of_time: Callable[[], bool] = lambda: False
+    ) -> Iterator[PlanWithFaults]:
         """Yield the first scenario, then its opening faults among the others, then all the rest."""
+        self._is_out_of_time = is_out_of_time
+        with suppress(_OutOfTimeError):
+            yield from self._attempts(seed)
+
+    def _is_usable(self, plan: OperatorPlan, *, is_scenario: bool) -> bool:
+        """Screen a plan, which takes runs even if it is then left out."""
+        if self._is_out_of_time():
+            raise _OutOfTimeError
+        return self._screening.is_usable(plan, is_scenario=is_scenario)
+
+    def _attempts(self, seed: int) -> Iterator[PlanWithFaults]:
         first = self.scenarios[0]
         start = OperatorPlan(seed, first.operations)
         yield start, ()
@@ -143,6 +167,7 @@ class SearchOrder:
         yield from interleave((opening, fault_free, fault_free))
         minor = [each for each in self.scenarios if each.is_minor]
         edits = [each for each in minor if each.operations[-1].method == "PATCH"]
+        yield from self._until_usable_edit(seed, edits)
         del edits[MAX_EARLY_EDITS - MAX_EDIT_SCENARIOS :]
         early = chain(
             (run for each in edits for run in self._fault_free(seed, each)),
@@ -197,9 +222,22 @@ class SearchOrder:
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[PlanWithFaults]:
         """Yield a scenario without faults, then with the stale read that is most likely to harm."""
         plan = OperatorPlan(seed, scenario.operations)
-        if self._screening.is_usable(plan, is_scenario=True):
+        if plan.operations not in self.single_faults and self._is_usable(plan, is_scenario=True):
             yield plan, ()
             yield from self._untried((plan, (each,)) for each in self._urgent(plan))
+
+    def _until_usable_edit(self, seed: int, edits: Iterable[Scenario]) -> Iterator[PlanWithFaults]:
+        """Yield an edit of each other part of the spec, as long as all edits have been denied.
+
+        A webhook may make a whole pod template immutable, and its edits would use up the budget.
+        """
+        for scenario in edits:
+            if "an edit" not in self.omissions():
+                return
+            if _edited_part(scenario.operations[-1]) not in map(
+                _edited_part, self._screening.untested
+            ):
+                yield from self._fault_free(seed, scenario)
 
     def _substitutes(self, seed: int, scenarios: Iterable[Scenario]) -> Iterator[PlanWithFaults]:
         """Yield other values for the fields whose guessed value has tested nothing."""
@@ -249,7 +287,7 @@ class SearchOrder:
         skipped = 0
         for number in count(seed * 100_000):
             plan = OperatorPlan(number, self._user.random_operations(number))
-            is_usable = self._screening.is_usable(plan, is_scenario=False)
+            is_usable = self._is_usable(plan, is_scenario=False)
             if is_usable and plan.operations not in seen:
                 seen.add(plan.operations)
                 yield plan, ()
