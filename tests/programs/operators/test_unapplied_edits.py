@@ -200,6 +200,11 @@ def test_a_pass_says_which_configuration_pods_must_reload(tmp_path, annotations,
     assert report.count("pods that use ConfigMap default/home are not restarted") == listed
 
 
+def test_a_completed_task_is_declared_even_if_a_fresh_start_would_not_complete(tmp_path):
+    source = "start_job(); spec['size'] == 1 and report(phase='Succeeded')"
+    assert verdict(site_hunt(tmp_path, source, image="a:1"), "size") == "listed"
+
+
 def test_an_applied_edit_does_not_hide_the_next(tmp_path):
     hunt = site_hunt(tmp_path, "expose(); start_job()", image="a:1")
     first, second = (find_scenario(hunt, each).operations for each in ("size", "image"))

@@ -119,6 +119,15 @@ class FindingLedger:
             for each in self._new
         ]
 
+    @property
+    def rejected_runs(self) -> set[Operations]:
+        """The fault-free runs whose finding is a rejected request, which explains the rest."""
+        return {
+            each.plan.operations
+            for name, each in self._seen.items()
+            if name.invariant == REJECTED_REQUEST_INVARIANT and not name.fault
+        }
+
     # -- The ids of a run -------------------------------------------------------------------------
 
     def sightings(

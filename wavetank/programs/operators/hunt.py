@@ -212,7 +212,10 @@ class OperatorHunt:
         if found and self._first:  # it may be why the operator took that path
             for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
                 self.notes[f"still pending without faults: {pod}"] = None
-        edits = undecided_edits(self.oracle, self._order.operations)
+        explained = self.ledger.rejected_runs if self.ledger else ()
+        edits = undecided_edits(
+            self.oracle, [e for e in self._order.operations if e not in explained]
+        )
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         return OperatorHuntResult(
             found[0] if found else None,

@@ -155,7 +155,8 @@ class EditedRun:
         if not tasks or all(_started(each) > _started(self.cluster) for each in self._probes()):
             return None
         description = "the operator leaves work that runs only once as it is"
-        return UnappliedEdit("task", description, all(map(reports_completion, tasks)))
+        resources = edited_resources(self.edits, self.cluster)
+        return UnappliedEdit("task", description, all(map(reports_completion, resources)))
 
 
 def _started(cluster: OperatorCluster) -> int:

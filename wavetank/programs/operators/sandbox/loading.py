@@ -92,9 +92,9 @@ def _import_file(path: Path) -> ModuleType:
         root, parts = root.parent, [root.name, *parts]
     own_packages.add(parts[0])
     folders = [str(path.parent), str(root)]
-    namesake = PathFinder.find_spec(parts[0], folders[:1]) if len(parts) > 1 else None
-    if namesake is not None and namesake.origin:  # only one of the two can have that name
-        if _needs_enclosing_package(path, namesake):
+    sibling = PathFinder.find_spec(parts[0], folders[:1]) if len(parts) > 1 else None
+    if sibling is not None and sibling.origin:  # only one of the two can have that name
+        if _needs_enclosing_package(path, sibling):
             folders.reverse()
         else:
             parts = [path.stem]
@@ -117,12 +117,12 @@ def _import_file(path: Path) -> ModuleType:
     return module
 
 
-def _needs_enclosing_package(path: Path, namesake: ModuleSpec) -> bool:
+def _needs_enclosing_package(path: Path, sibling: ModuleSpec) -> bool:
     """Return whether a file imports from its package, not from a sibling of the same name."""
     pattern = r"from\s+\."
-    if namesake.submodule_search_locations is None:
-        pattern += rf"|(from|import)\s+{re.escape(namesake.name)}\."
-    is_itself = path.samefile(str(namesake.origin))
+    if sibling.submodule_search_locations is None:
+        pattern += rf"|(from|import)\s+{re.escape(sibling.name)}\."
+    is_itself = path.samefile(str(sibling.origin))
     return is_itself or bool(re.search(rf"(?m)^\s*({pattern})", path.read_text(errors="replace")))
 
 
