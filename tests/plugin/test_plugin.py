@@ -393,3 +393,42 @@ def test_it(nothing):
 def test_hypothesis_takes_constants_from_the_project_only(session: pytest.Pytester) -> None:
     session.makepyfile(test_property=PROPERTY)
     _run_pytest(session).assert_outcomes(passed=1)
+
+
+SCALES_DOWN = """
+from hypothesis.stateful import invariant, rule
+from wavetank import Deployment
+from wavetank.stateful import KubeMachine
+
+class Shop(KubeMachine):
+    start_converged, faults, user_operations = True, {}, []
+
+    @rule()
+    def scale_down(self):
+        self.kubectl.scale("web", 1)
+
+    @invariant()
+    def first(self):
+        assert self.state.get(Deployment, "web").spec.replicas >= %d, "old reason"
+
+    @invariant()
+    def second(self):
+        assert self.state.get(Deployment, "web").spec.replicas >= %d, "new reason"
+
+TestShop = Shop.TestCase
+"""
+
+
+@pytest.mark.slow
+def test_a_trace_that_now_violates_another_invariant_names_that_one(tmp_path, wavetank):
+    test = tmp_path / "test_shop.py"
+    test.write_text(SCALES_DOWN % (2, 0))
+    assert "old reason" in run_pytest_in_fork(tmp_path, "test_shop.py").stdout.str()
+    test.write_text(SCALES_DOWN % (-1, 2))
+    output = run_pytest_in_fork(tmp_path, "traces").stdout.str()
+    assert "fails differently now" in output and "new reason" in output
+    assert "old reason" not in output
+    test.write_text(SCALES_DOWN % (-1, -1))
+    (trace,) = (tmp_path / "traces").glob("*.json")
+    replayed = wavetank("replay", str(trace), "--with", "test_shop.py")
+    assert replayed.stdout.startswith("This trace no longer fails.")

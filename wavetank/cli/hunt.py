@@ -162,7 +162,7 @@ def register_command(commands: Any) -> None:
     add(
         "--tour",
         action="store_true",
-        help="Run the demo: show an application's outage, find six real bugs (five are injected), "
+        help="Run the demo: show an application's outage, find six known bugs (five are injected), "
         "and test every model",
     )
     add_save_options(parser)

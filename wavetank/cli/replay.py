@@ -150,6 +150,8 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
         return _exit_code(outcome)
     is_alone = len(options.files) == 1 and not is_quiet()
     if is_alone or options.step:
+        if outcome.outcome == "holds" and trace.verdict != "held":
+            print_line("This trace no longer fails. It was saved with these steps:", style="bold")
         failed = format_failed_check(trace) if outcome.outcome in ("same", "unchecked") else []
         for line in (*failed, *format_explanation(trace)):
             print_line(line, style=None if line.startswith(" ") else "bold")

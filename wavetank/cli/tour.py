@@ -197,7 +197,7 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     steps = sum(stop.result.steps for stop in tour.stops)
     print_result(
         f"{VERDICT_BY_EXIT_CODE[code]}: found {len(found)} "
-        f"of {format_count(len(bugs), 'real bug')}, "
+        f"of {format_count(len(bugs), 'known bug')}, "
         f"{format_count(violated, 'other violation')} ({format_count(steps, 'step')}, "
         f"{time.monotonic() - tour.began:.0f} s, seed {seed})"
     )

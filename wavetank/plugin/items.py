@@ -21,6 +21,7 @@ from wavetank.core.extensions import Extension, invariants_for, load_extensions
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
+from wavetank.core.support.log_commands import escape_log_commands
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.machines import find_machine
@@ -184,6 +185,15 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
             f"{path.name} cannot be replayed: step {outcome.step}: {outcome.why}\n"
             f"{STALE_TRACE_ADVICE if trace.machine else advice}"
         )
+    if outcome.outcome == "other":  # the saved report would blame the wrong invariant
+        evidence = (line for each in outcome.findings for line in each.evidence)
+        lines = [
+            f"{path.name} was saved for {trace.invariant}, but fails differently now:",
+            f"  {outcome.why}",
+            *(f"  {line}" for line in evidence if line not in outcome.why),
+            f"To see the saved steps, run: {replay_command(trace, path)}",
+        ]
+        raise UnexpectedResult("\n".join(map(escape_log_commands, lines)))
     if outcome.outcome != "holds":
         message = _format_failure(
             trace, "still violated" if outcome.outcome == "same" else outcome.why

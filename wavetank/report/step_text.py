@@ -18,7 +18,7 @@ def format_rule_calls(trace: Trace, position: int) -> list[str]:
     lines = [f"  rule {call.text}" for call in calls if call.start == position]
     is_last = position == len(trace.actions)
     if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
-        lines.append("  then the faults stop, the system converges, and teardown runs")
+        lines.append("  then the faults stop, the recovery phase ends, and teardown runs")
     return lines
 
 
