@@ -432,3 +432,15 @@ def test_a_trace_that_now_violates_another_invariant_names_that_one(tmp_path, wa
     (trace,) = (tmp_path / "traces").glob("*.json")
     replayed = wavetank("replay", str(trace), "--with", "test_shop.py")
     assert replayed.stdout.startswith("This trace no longer fails.")
+
+
+@pytest.mark.slow
+def test_a_replay_says_when_it_takes_other_steps_than_the_trace(tmp_path, wavetank):
+    test, source = tmp_path / "test_shop.py", SCALES_DOWN % (2, 0)
+    test.write_text(source)
+    run_pytest_in_fork(tmp_path, "test_shop.py")
+    (trace,) = (tmp_path / "traces").glob("*.json")
+    command = ("replay", str(trace), "--with", "test_shop.py")
+    assert "the trace has" not in wavetank(*command).stdout
+    test.write_text(source.replace("self.kubectl.", 'self.kubectl.scale("web", 4); self.kubectl.'))
+    assert "the trace has 1 step; run again on Shop, it took 2" in wavetank(*command).stdout

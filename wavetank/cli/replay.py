@@ -172,6 +172,11 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
             f"the model has changed: from step {outcome.drifted}, states differ from the saved "
             "ones (--rebase updates the trace)"
         )
+    if is_alone and trace.machine and outcome.findings and outcome.step != len(trace.actions):
+        print_line(
+            f"the trace has {format_count(len(trace.actions), 'step')}; run again on "
+            f"{trace.machine.name}, it took {outcome.step:,}"
+        )
     is_repeated = outcome.outcome == "same" and (is_alone or options.step)
     why = "" if is_repeated else f": {outcome.why}"
     label = _OUTCOME_LABELS[outcome.outcome]
