@@ -1,11 +1,19 @@
-"""Formatting of counts with a singular or plural noun: ``1 group``, ``2,000 groups``."""
+"""Formatting of counts: ``1 group``, ``2,000 groups``, ``a, b and 7 more``."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 
 def format_count(number: int, thing: str, things: str = "") -> str:
     """Format ``number`` with the singular or plural noun. ``things`` is an irregular plural."""
     return f"{number:,} {thing if number == 1 else things or thing + 's'}"
+
+
+def join_first(names: Sequence[str], limit: int = 3, separator: str = ", ") -> str:
+    """Join up to ``limit`` names, and count the others."""
+    more = f" and {len(names) - limit:,} more" if len(names) > limit else ""
+    return separator.join(names[:limit]) + more
 
 
 def plural_of(kind: str) -> str:

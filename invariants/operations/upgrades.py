@@ -20,6 +20,7 @@ from wavetank.invariants.operations.diagnosis import (
     refusals,
 )
 from wavetank.invariants.operations.rollouts_and_drains import long_running_workloads
+from wavetank.invariants.plurals import join_first
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
     FailureReason,
@@ -139,8 +140,7 @@ def upgrade_deletes_no_referenced_object(
                 and depends_on_object(obj, deleted)
             ]
             if referrers:
-                more = f" and {len(referrers) - 3:,} more" if len(referrers) > 3 else ""
-                names = ", ".join(referrers[:3]) + more
+                names = join_first(referrers)
                 yield f"{deleted.kind} {key_of(deleted)} is deleted while in use by {names}"
 
 

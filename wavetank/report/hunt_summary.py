@@ -10,7 +10,7 @@ from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import custom_rules, model_named
 from wavetank.invariants.invariant import is_user_declared
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.faults import fault_label
 from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts.hunt import HuntResult
@@ -103,8 +103,7 @@ def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
     """Report the custom resource fields that no run edited, naming at most ``most`` of them."""
     if not result.unchanged:
         return []
-    more = len(result.unchanged) - most
-    names = ", ".join(result.unchanged[:most]) + (f" and {more} more" if more > 0 else "")
+    names = join_first(result.unchanged, most)
     return [f"fields that no user operation changed in any run: {names}"]
 
 

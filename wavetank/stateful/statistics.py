@@ -18,7 +18,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config
 from wavetank.invariants.invariant import Kind, is_user_declared
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.execution.execution import KubectlCallStats
@@ -207,10 +207,9 @@ class MachineTotals:
         for query in describe_unmatched(self.queries)[:MAX_LISTED]:
             yield f"never matched an object: {query}"
         missed = sorted(self.targets - self.reached, key=lambda n: (n not in self.own_targets, n))
-        listed = missed if is_verbose else missed[: max(len(self.own_targets), MAX_LISTED)]
         if missed:
-            more = f" and {len(missed) - len(listed)} more" if len(missed) > len(listed) else ""
-            yield f"targets missed: {', '.join(listed)}{more}"
+            limit = len(missed) if is_verbose else max(len(self.own_targets), MAX_LISTED)
+            yield f"targets missed: {join_first(missed, limit)}"
         if self.unrecovered:
             example = self.unrecovered.most_common(1)[0][0]
             yield (

@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel, load_manifest_model
 from wavetank.manifests.inventory.dumped_objects import (
@@ -84,13 +84,10 @@ def load_running_cluster(paths: Sequence[str], dump: Manifests) -> ManifestModel
         f"started from the dump's placement: {format_count(bound, 'pod')} on "
         f"{format_count(len(config.nodes), 'node')}"
     )
-    notes = (f"{text}: {_list_some([*names])}" for text, names in cluster.assumptions.items())
+    notes = (
+        f"{text}: {join_first([*names], MAX_NAMED)}" for text, names in cluster.assumptions.items()
+    )
     return ManifestModel(config, (placement, *notes), loaded.left_out)
-
-
-def _list_some(names: Sequence[str]) -> str:
-    more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
-    return ", ".join(names[:MAX_NAMED]) + more
 
 
 class _DumpedCluster:
@@ -255,8 +252,8 @@ class _DumpedCluster:
                 self._assume("the dump has no volumes, so claims tie no pod to a zone", key)
         elif missing:
             raise BadInput(
-                f"the dump lacks PersistentVolumeClaim {_list_some(missing)}, which pods mount; "
-                "add the output of `kubectl get pvc,pv,storageclasses -A -o yaml`"
+                f"the dump lacks PersistentVolumeClaim {join_first(missing, MAX_NAMED)}, "
+                "which pods mount; add the output of `kubectl get pvc,pv,storageclasses -A -o yaml`"
             )
 
     def _missing_priority_classes(self) -> Iterator[tuple[PriorityClass, Pod]]:

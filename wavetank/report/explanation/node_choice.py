@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from wavetank.invariants.plurals import join_first
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -27,13 +28,6 @@ from wavetank.report.explanation.causes import (
     workload_of,
 )
 
-MAX_NAMED = 3
-
-
-def _list(names: Sequence[str], separator: str = ", ") -> str:
-    more = f" and {len(names) - MAX_NAMED} more" if names[MAX_NAMED:] else ""
-    return separator.join(names[:MAX_NAMED]) + more
-
 
 def describe_unmatched_selector(plane: ControlPlane, pod: Pod) -> tuple[str, str] | None:
     """Return what a pod requires that no node has, and its field; None if some node matches."""
@@ -43,7 +37,8 @@ def describe_unmatched_selector(plane: ControlPlane, pod: Pod) -> tuple[str, str
     labels = [each.metadata.labels for each in nodes]
     if not any(all(own.get(k) == v for k, v in selector.items()) for own in labels):
         absent = [f"{k}={v}" for k, v in selector.items() if all(e.get(k) != v for e in labels)]
-        wanted = _list(absent, " or ") or "all of " + ", ".join(map("=".join, selector.items()))
+        pairs = ", ".join(map("=".join, selector.items()))
+        wanted = join_first(absent, separator=" or ") or f"all of {pairs}"
         return f"no node is labelled {wanted}", "spec.nodeSelector"
     terms = (pod.spec.affinity and pod.spec.affinity.node) or ()
     field = "spec.affinity.nodeAffinity"
@@ -51,7 +46,8 @@ def describe_unmatched_selector(plane: ControlPlane, pod: Pod) -> tuple[str, str
         matches_node_selector_term(t, n.metadata.labels, key_of(n)) for t in terms for n in nodes
     ):
         return "no node matches both its nodeSelector and its nodeAffinity", field
-    return f"no node matches {_list([_describe_term(t, nodes) for t in terms], ' or ')}", field
+    wanted = join_first([_describe_term(term, nodes) for term in terms], separator=" or ")
+    return f"no node matches {wanted}", field
 
 
 def _describe_term(term: NodeSelectorTerm, nodes: Sequence[Node]) -> str:
@@ -89,7 +85,7 @@ def explain_lost_capacity(
     def describe(nodes: dict[str, int]) -> str:
         sizes = [format_resource_quantity(resource, n) for n in sorted(set(nodes.values()))]
         size = sizes[0] if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
-        return f"{_list(list(nodes))} ({resource} {size}{' each' * (len(nodes) > 1)})"
+        return f"{join_first(list(nodes))} ({resource} {size}{' each' * (len(nodes) > 1)})"
 
     text = f"node {describe(gone)} was" if len(gone) == 1 else f"nodes {describe(gone)} were"
     if added:
@@ -113,7 +109,7 @@ def describe_lack_of_nodes(
         if not (reason := _why_unusable(then, now, pod, node)):
             return ""
         reasons.append(f"{key_of(node)} {reason}")
-    return _list(reasons) or "there was none"
+    return join_first(reasons) or "there was none"
 
 
 def _why_unusable(then: ControlPlane, now: ControlPlane, pod: Pod, node: Node) -> str:

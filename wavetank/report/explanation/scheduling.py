@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from wavetank.invariants.operations.diagnosis import explain_unbound_claim
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.pod import Pod, has_scheduling_gates, is_terminal
@@ -123,8 +123,7 @@ def _explain_claims(plane: ControlPlane, pod: Pod, message: str) -> Iterator[Cau
                 for each in plane.stored_objects("Node")
                 if volume_affinity_matches(volume, each)
             ]
-            others = f" and {len(nodes) - 3} more" if len(nodes) > 3 else ""
-            have = f"only {', '.join(nodes[:3])}{others}" if nodes else "no node"
+            have = f"only {join_first(nodes)}" if nodes else "no node"
             text = f"the volume of claim {name} needs a node with {labels}: {have}"
         if text:
             workload = workload_of(plane, pod)

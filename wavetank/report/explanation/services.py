@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any
 
+from wavetank.invariants.plurals import join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -201,7 +202,7 @@ def _explain_excluded_nodes(history: History, service: Service) -> Iterator[Caus
     names = [each.metadata.name for each in nodes]
     text = (
         "with externalTrafficPolicy Local only the nodes of the pods answer, but the load balancer "
-        f"excludes {', '.join(names[:3])}{f' and {len(names) - 3} more' if names[3:] else ''}"
+        f"excludes {join_first(names)}"
     )
     if all(EXCLUDE_LABEL in each.metadata.labels for each in nodes):
         text += f" for the label {EXCLUDE_LABEL}"

@@ -10,7 +10,7 @@ from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.plurals import format_count, plural_of
+from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
@@ -84,9 +84,7 @@ class Selection:
 
 def format_names(keys: Sequence[str], is_verbose: bool = False) -> str:
     """Return the first names, and the number of the others."""
-    listed = keys if is_verbose else keys[:MAX_NAMED_SUBJECTS]
-    more = f" and {len(keys) - len(listed):,} more" if len(keys) > len(listed) else ""
-    return ", ".join(listed) + more
+    return join_first(keys, len(keys) if is_verbose else MAX_NAMED_SUBJECTS)
 
 
 @frozen(eq=False)
