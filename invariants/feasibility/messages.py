@@ -13,6 +13,10 @@ from wavetank.invariants.statements import (
 )
 from wavetank.model.api.quantity import format_resource_quantity
 
+TAINT_RULE, NODE_SELECTION_RULE = "taint", "node selection"
+ELIGIBILITY_RULES = frozenset({TAINT_RULE, NODE_SELECTION_RULE})
+"""The names of the constraints that exclude nodes whatever runs on them."""
+
 
 class CapacityDetails(NamedTuple):
     """The details of a capacity constraint: a ``resource``, and the ``free`` amount by node."""

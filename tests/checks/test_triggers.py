@@ -153,7 +153,7 @@ CASES = [
         rolled_out(rollingUpdate={"maxUnavailable": 2}),
         "maxUnavailable",
     ),
-    ("rollout-stuck", [node("a"), LARGE], [node("a", "4"), LARGE, ONE_POD], "quota"),
+    ("rollout-stuck", [node("a"), LARGE], [node("a", "4"), LARGE, ONE_POD], "quota pods"),
     (
         "drain-outage",
         [workload(), service()],
@@ -206,6 +206,167 @@ def test_trigger_that_the_base_lacks_is_named(check):
     commit({"all.yaml": as_text(without_dns("a"))})
     (found,) = check(without_dns("a", "b"), "--base=main")
     assert "but not: Deployment default/b" in json.dumps(found)
+
+
+@pytest.mark.parametrize("build", [sharing, on_host, closed, calling])
+def test_fixing_the_first_of_two_ports_is_no_new_finding(check, build):
+    git("init", "-b", "main")
+    commit({"all.yaml": as_text(build(81, 82))})
+    assert not check(build(82), "--base=main")
+
+
+def test_wrong_port_of_one_caller_is_not_accepted_for_another(check):
+    def callers(*ports):
+        env = [{"name": "API_URL", "value": "http://web:82"}]
+        return [*calling(*ports), workload(container(env=env), name="other")]
+
+    git("init", "-b", "main")
+    commit({"all.yaml": as_text(callers(81))})
+    assert triggers_of("called-port-missing", check(callers(81, 82), "--base=main")) == ["web:82"]
+    check(callers(81), "--write-accepted")
+    assert triggers_of("called-port-missing", check(callers(81, 82))) == ["web:82"]
+
+
+def sized(cpu="100m", memory="100Mi", build=workload, **spec):
+    return build(container(resources={"limits": {"cpu": cpu, "memory": memory}}), **spec)
+
+
+def quota(resource, amount):
+    return obj("ResourceQuota", resource, spec={"hard": {resource: amount}})
+
+
+def growing(others, cpu, memory, **spec):
+    """Inputs that lack cpu, both resources, and memory."""
+    amounts = ((cpu, "100Mi"), (cpu, memory), ("100m", memory))
+    return [[*others, sized(*each, **spec)] for each in amounts]
+
+
+A, B = node("a"), node("b")
+WEB = "Deployment default/web"
+RECREATED = {"strategy": {"type": "Recreate"}}
+MAXIMA = {"type": "Container", "max": {"cpu": "1", "memory": "1Gi"}}
+LIMITS = obj("LimitRange", "limits", spec={"limits": [MAXIMA]})
+QUOTAS = [quota("cpu", "2"), quota("memory", "2Gi")]
+TARGET = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+SCALER = obj("HorizontalPodAutoscaler", "web", spec={"scaleTargetRef": TARGET, "maxReplicas": 6})
+
+# The finding type, its inputs, the form of its triggers, and the general trigger of existing files.
+SHORTAGES = [
+    ("pods-unschedulable", growing([A], "3", "9Gi"), "{} for " + WEB, f"capacity for {WEB}"),
+    (
+        "pods-unschedulable",
+        growing([A], "3", "9Gi", kind="DaemonSet"),
+        "{} for DaemonSet default/web",
+        "constraints",
+    ),
+    ("rollout-stuck", growing([A], "1500m", "5Gi"), "scheduling {}", "scheduling"),
+    ("rollout-stuck", growing(QUOTAS, "1500m", "1500Mi"), "quota {}", "quota"),
+    (
+        "drain-unschedulable",
+        growing([A, B], "1500m", "5Gi", replicas=2, **RECREATED),
+        "scheduling {}",
+        "scheduling",
+    ),
+    (
+        "hpa-exceeds-capacity",
+        growing([A, SCALER | {"apiVersion": "autoscaling/v2"}], "900m", "2Gi"),
+        "scheduling {}",
+        "scheduling",
+    ),
+    (
+        "hpa-exceeds-capacity",
+        growing([*QUOTAS, SCALER | {"apiVersion": "autoscaling/v2"}], "900m", "400Mi"),
+        "quota {}",
+        "quota",
+    ),
+    ("pods-rejected", growing([LIMITS], "2", "2Gi"), "admission max {}", "admission"),
+    (
+        "pods-rejected",
+        growing(QUOTAS, "3", "3Gi", build=job, cron={}),
+        "admission quota {}",
+        "admission",
+    ),
+]
+
+
+@pytest.mark.parametrize(("type_id", "inputs", "form", "general"), SHORTAGES)
+def test_each_lacking_resource_is_a_trigger(check, type_id, inputs, form, general):
+    lacks_cpu, lacks_both, lacks_memory = inputs
+    cpu, memory = form.format("cpu"), form.format("memory")
+    git("init", "-b", "main")
+    commit({"all.yaml": as_text(lacks_cpu)})
+    assert triggers_of(type_id, check(lacks_both, "--base=main")) == [f"{cpu}, {memory}"]
+    commit({})
+    assert not triggers_of(type_id, check(lacks_memory, "--base=main"))
+    check(lacks_cpu, "--write-accepted")
+    assert triggers_of(type_id, check(lacks_both)) == [memory]
+    write_files({".wavetank.yaml": f"version: 3\naccept: [{{id: {type_id}, trigger: {general}}}]"})
+    assert not triggers_of(type_id, check(lacks_both))
+
+
+def test_amounts_seeds_and_unrelated_objects_change_no_trigger(check):
+    tainted = node("c", "64", taints=[{"key": "gpu", "effect": "NoSchedule"}])
+    check([A, B, sized("1500m", replicas=2)], "--write-accepted")
+    changed = [A, B, tainted, sized("1700m", "1Gi", replicas=2), workload(name="other")]
+    assert not check(changed, "--seed=7")
+
+
+def test_added_node_that_is_too_small_is_no_new_finding(check):
+    check([A, sized("3")], "--write-accepted")
+    small = node("b", "4")
+    small["status"]["allocatable"]["memory"] = "50Mi"
+    assert not check([A, small, sized("3")])
+    found = findings(A, small, sized("3"))["pods-unschedulable"]
+    assert found.triggers == {f"cpu+memory for {WEB}"}
+    check([A, sized()], "--write-accepted")
+    assert not triggers_of("drain-unschedulable", check([A, small, sized()]))
+
+
+def test_each_scheduling_rule_is_a_trigger():
+    term = {
+        "topologyKey": "kubernetes.io/hostname",
+        "labelSelector": {"matchLabels": {"app": "web"}},
+    }
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    web = workload(replicas=2, pod={"affinity": apart, "nodeSelector": {"disk": "ssd"}})
+    expected = {f"anti-affinity for {WEB}", f"node selection for {WEB}"}
+    assert findings(A, web)["pods-unschedulable"].triggers == expected
+
+
+def test_later_drain_adds_its_own_trigger(check):
+    small = node("b", "4")
+    small["status"]["allocatable"]["memory"] = "1500Mi"
+    other = workload(name="other")  # of nodes with the same workloads, only one is drained
+    found = check([A, small, other, sized("1500m", "1Gi", replicas=2, **RECREATED)])
+    assert triggers_of("drain-unschedulable", found) == ["scheduling cpu, scheduling memory"]
+
+
+def test_surge_pod_without_a_node_hides_no_quota(check):
+    check([A, LARGE], "--write-accepted")
+    assert triggers_of("rollout-stuck", check([A, LARGE, ONE_POD])) == ["quota pods"]
+    assert not check([A, LARGE, ONE_POD], f"--accept=rollout-stuck={WEB}#scheduling")
+
+
+def test_stalled_upgrade_names_the_resource(check):
+    git("init", "-b", "main")
+    commit({"all.yaml": as_text([A, sized("1500m")])})
+    found = check([A, sized("900m")], "--base=main")
+    assert triggers_of("upgrade-stalls", found) == ["scheduling cpu"]
+
+
+def test_stuck_pair_of_operations_names_the_resource(check, capsys):
+    scaler = SCALER | {"apiVersion": "autoscaling/v2"}
+    web = sized(replicas=2, strategy={"rollingUpdate": {"maxUnavailable": 0}})
+    check([scaler, web, quota("pods", "6")])
+
+    def stuck(*flags):
+        main(["check", "all.yaml", "--format=json", "--no-save", *flags])
+        causes = json.loads(capsys.readouterr().out)["causes"]
+        return triggers_of("overlapping-operations-stuck", causes)
+
+    assert "scale then rollout quota pods" in stuck()[0]
+    pairs = "rollout then scale, scale then rollout"
+    assert not stuck(f"--accept=overlapping-operations-stuck={WEB}#{pairs}")
 
 
 def test_restart_by_a_probe_has_its_own_trigger():

@@ -10,7 +10,12 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.checks.finding_types import all_finding_types
-from wavetank.checks.findings import ManifestFinding, SimilarObjects, describe_similar_objects
+from wavetank.checks.findings import (
+    ManifestFinding,
+    SimilarObjects,
+    covering_triggers,
+    describe_similar_objects,
+)
 from wavetank.checks.locations import ObjectIndex, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.core.support.errors import did_you_mean, truncate_name
@@ -77,8 +82,9 @@ class Acceptance:
         return is_object and is_trigger and finding.type.is_called(self.id)
 
     def has_trigger(self, trigger: str) -> bool:
-        """Return whether it lists this trigger, or accepts all."""
-        return self.trigger in ("", trigger) or trigger in self.trigger.split(TRIGGER_SEPARATOR)
+        """Return whether it lists this trigger or a broader one, or accepts all."""
+        listed = {self.trigger, *self.trigger.split(TRIGGER_SEPARATOR)}
+        return not self.trigger or not listed.isdisjoint(covering_triggers(trigger))
 
 
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:

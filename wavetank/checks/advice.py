@@ -66,7 +66,7 @@ def review_findings(
         _FixChooser(manifests, config, verify, is_known),
     )
     return [
-        chooser.advise(with_cause_as_trigger(each, workload), workload)
+        chooser.advise(with_cause_as_trigger(each, workload, manifests), workload)
         for each in _drop_redundant_findings(findings, resolver)
         for workload in (resolver.workload_of(each),)
     ]

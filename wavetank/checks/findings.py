@@ -229,6 +229,24 @@ def _with_namespace(title: str) -> str:
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
 
 
+class RefinedTrigger(str):
+    """A trigger such as ``quota cpu``, with the ``broader`` ones that accept it, as ``quota``."""
+
+    broader: tuple[str, ...] = ()
+
+
+def refine_trigger(text: str, *broader: str) -> str:
+    """Return the trigger, which each of the ``broader`` ones then covers too."""
+    trigger = RefinedTrigger(text)
+    trigger.broader = (*covering_triggers(text)[1:], *broader)
+    return trigger
+
+
+def covering_triggers(trigger: str) -> tuple[str, ...]:
+    """Return the trigger, and the broader ones that cover it."""
+    return (trigger, *trigger.broader) if isinstance(trigger, RefinedTrigger) else (trigger,)
+
+
 class SimilarObjects(str):
     """A line of an explanation that abbreviates a list of objects, and keeps all ``names``."""
 

@@ -12,8 +12,15 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.constraint_triggers import SCHEDULING_TRIGGER
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
-from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
+from wavetank.checks.findings import (
+    ManifestFinding,
+    Remedy,
+    Severity,
+    describe_similar_objects,
+    refine_trigger,
+)
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rejected_pods import LIMIT_RANGE_ADVICE, with_rejection_first
 from wavetank.checks.routine_operations import OperationFailure
@@ -210,6 +217,8 @@ def merge_findings(
                 each for name, each in never_ready.items() if name.startswith(DaemonSet.kind)
             )
             failure = next(mentioned, next(daemons, None))
+        if failure is not None and cause.is_a(ROLLOUT_STUCK):
+            cause = _with_quota_rejection(cause, failure)
         if failure is None or cause.shown is not None:
             yield cause
         else:
@@ -219,6 +228,16 @@ def merge_findings(
         if not any(_finding_explains_failure(cause, failure) for cause in reported):
             reported.append(_finding_from_failure(failure))
             yield reported[-1]
+
+
+def _with_quota_rejection(stuck: ManifestFinding, failure: OperationFailure) -> ManifestFinding:
+    """Add the quota that rejects a surge pod, if there is one, to a finding that it has no node."""
+    lines = [each for each in failure.evidence if FailureReason.QUOTA in facts_of(each).reasons]
+    if not lines:
+        return stuck
+    # Existing files accept the whole finding with the general trigger.
+    added = (refine_trigger(e, SCHEDULING_TRIGGER, *stuck.blames) for e in failure.triggers)
+    return evolve(stuck, story=(*stuck.story, *lines), triggers=stuck.triggers.union(added))
 
 
 def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure) -> bool:
@@ -370,7 +389,7 @@ def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
         about_nodes=template.about_nodes,
         assumes=template.assumes,
         about=failure.about,
-        triggers=["admission"] * (template.type == PODS_REJECTED),
+        triggers=["admission"] if template.type == PODS_REJECTED else failure.triggers,
         shown=failure.trace,
         happened=failure.happened,
         blames=_blamed_fields(failure),

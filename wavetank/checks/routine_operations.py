@@ -15,6 +15,7 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.checks.constraint_triggers import observed_triggers, trigger_for_reasons
 from wavetank.checks.isolated_trials import IsolatedTrial
 from wavetank.checks.locations import ObjectIndex
 from wavetank.checks.operations import (
@@ -40,6 +41,7 @@ from wavetank.invariants.operations.object_intent import is_checked_in_isolation
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     facts_of,
+    reasons_in,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
@@ -86,6 +88,7 @@ class OperationFailure:
     - ``evidence``: the lines of the trace's evidence that concern this object.
     - ``owner``: the workload being rolled out, as it was before the rollout, or None.
     - ``others``: similar objects that were not simulated separately.
+    - ``triggers``: the quotas and scheduling constraints that its pods wait for.
     """
 
     plan: RoutineOperation
@@ -95,11 +98,18 @@ class OperationFailure:
     happened: tuple[str, ...]
     owner: Any = None
     others: tuple[str, ...] = ()
+    triggers: tuple[str, ...] = ()
 
     @property
     def invariant(self) -> str:
         """The name of the violated invariant."""
         return self.trace.invariant
+
+    def with_triggers_of(self, later: OperationFailure) -> OperationFailure:
+        """Add the triggers of a like failure: one drain may lack cpu, and another memory."""
+        if len({trigger_for_reasons(reasons_in(each.evidence)) for each in (self, later)}) > 1:
+            return self
+        return evolve(self, triggers=tuple(sorted({*self.triggers, *later.triggers})))
 
 
 @frozen
@@ -265,8 +275,11 @@ class _OperationRunner:
 
     def _record(self, failures: Iterable[OperationFailure]) -> None:
         for each in failures:
-            if self._is_new(each.plan.kind, each.invariant, each.about):
-                self.outcomes[each.plan.kind, each.invariant, each.about] = each
+            key = each.plan.kind, each.invariant, each.about
+            if self._is_new(*key):
+                self.outcomes[key] = each
+            elif first := self.outcomes.get(key):
+                self.outcomes[key] = first.with_triggers_of(each)
 
     def _new_failures(
         self,
@@ -275,14 +288,20 @@ class _OperationRunner:
         small: ClusterPartition | IsolatedTrial | None,
         owner: Any = None,
     ) -> Iterator[OperationFailure]:
-        """Yield a failure for each object in the run's violation that is not reported yet."""
+        """Yield a failure for each object in the run's violation that is new or adds triggers."""
         invariant, by_object = run.findings[0].invariant.name, group_evidence(run)
         new = [name for name in by_object if self._is_new(plan.kind, invariant, name)]
         is_about_capacity = (
             invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
         )
         # A partition or trial has only some of the nodes and pods, so it cannot judge capacity.
-        if not new or (small is not None and is_about_capacity):
+        if small is not None and is_about_capacity:
+            return
+        for name, lines in by_object.items():
+            if (first := self.outcomes.get((plan.kind, invariant, name))) and first.triggers:
+                triggers = tuple(observed_triggers(run, name, lines))
+                yield evolve(first, evidence=lines, triggers=triggers)
+        if not new:
             return
         is_minor = invariant == "service_keeps_ready_pod_during_operations" and (
             plan.kind in DISRUPTIVE_OPERATIONS or _rollout_stops_only_pod(owner)
@@ -294,8 +313,9 @@ class _OperationRunner:
             single = Run.resume(run)
             evidence = group_evidence(run)[name]
             single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.recovery)
+            triggers = tuple(observed_triggers(run, name, evidence))
             yield OperationFailure(
-                plan, name, trace, evidence, summarize_run(single), owner, others
+                plan, name, trace, evidence, summarize_run(single), owner, others, triggers
             )
 
     def _is_new(self, kind: OperationKind, invariant: str, name: str) -> bool:

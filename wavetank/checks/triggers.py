@@ -8,24 +8,16 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from wavetank.checks.constraint_triggers import (
+    ADMISSION_TRIGGER,
+    admission_triggers,
+    trigger_for_reasons,
+)
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rules import operations as types
 from wavetank.invariants.statements import FailureReason
+from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
-
-SCHEDULING_TRIGGER = "scheduling"
-
-_TRIGGER_BY_REASON = {
-    FailureReason.QUOTA: "quota",
-    FailureReason.REJECTED: "admission",
-    FailureReason.CLAIM_MISSING: "missing PVC",
-    FailureReason.CLAIM_UNBOUND: "unbound PVC",
-    FailureReason.NOT_ATTACHED: "volume attachment",
-    FailureReason.CONFIG_MISSING: "missing configuration",
-    FailureReason.UNSCHEDULABLE: SCHEDULING_TRIGGER,
-    FailureReason.NOT_READY: "readiness",
-}
-"""Why pods are missing. The first reason that applies is the cause of the later ones."""
 
 _PLACEMENT_OUTAGES = (
     types.DRAIN_OUTAGE,
@@ -35,12 +27,17 @@ _PLACEMENT_OUTAGES = (
 )
 
 
-def with_cause_as_trigger(finding: ManifestFinding, workload: Workload | None) -> ManifestFinding:
+def with_cause_as_trigger(
+    finding: ManifestFinding, workload: Workload | None, manifests: Manifests
+) -> ManifestFinding:
     """Give a trigger to a symptom that has none. ``workload`` is the only one that it concerns."""
-    if finding.triggers or finding.subject or finding.missing:
-        return finding
-    cause = _cause_of(finding, workload)
-    return evolve(finding, triggers=[cause]) if cause else finding
+    is_bare = not (finding.triggers or finding.subject or finding.missing)
+    if is_bare and (cause := _cause_of(finding, workload)):
+        finding = evolve(finding, triggers=[cause])
+    is_about_pods = finding.is_a(types.PODS_REJECTED) or FailureReason.REJECTED in finding.reasons
+    if workload is not None and is_about_pods and finding.triggers == {ADMISSION_TRIGGER}:
+        return evolve(finding, triggers=admission_triggers(manifests, workload))
+    return finding
 
 
 def _cause_of(finding: ManifestFinding, workload: Workload | None) -> str:
@@ -53,4 +50,4 @@ def _cause_of(finding: ManifestFinding, workload: Workload | None) -> str:
         return "one replica" if is_single else "placement"
     if finding.is_a(types.DRAIN_BLOCKED):  # static checks report the other causes
         return "no scale subresource"
-    return next((name for why, name in _TRIGGER_BY_REASON.items() if why in finding.reasons), "")
+    return trigger_for_reasons(finding.reasons)

@@ -158,12 +158,7 @@ def solve_placement(
             if not explain or not remaining or len(reason_sets) == MAX_REASON_SETS:
                 break
             instance = ProblemInstance(filters, sorted(remaining), filters.reasons, left)
-            is_small = count_kind_node_pairs(instance) <= 100
-            verdict = (
-                run_deciders(instance, share_of_deadline(left, 0.25))[0]
-                if is_small
-                else refute_by_counting(instance, left)
-            )
+            verdict = refute_cheaply(instance, left)
     return Infeasible(
         reason_sets[0],
         tuple(reason_sets[1:]),
@@ -172,6 +167,14 @@ def solve_placement(
         max(min_unplaced, len(reason_sets)),
         decider,
     )
+
+
+def refute_cheaply(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
+    """Look for a refutation with all deciders if the instance is small, and else by counting."""
+    if count_kind_node_pairs(instance) > 100:
+        return refute_by_counting(instance, left)
+    verdict = run_deciders(instance, share_of_deadline(left, 0.25))[0]
+    return verdict if isinstance(verdict, Refutation) else None
 
 
 def decode_plan(instance: ProblemInstance, plan: PlacementPlan) -> Placements:

@@ -27,6 +27,8 @@ from wavetank.invariants.feasibility.deciders.constraints import (
 )
 from wavetank.invariants.feasibility.deciders.node_masks import NodeMasks
 from wavetank.invariants.feasibility.messages import (
+    NODE_SELECTION_RULE,
+    TAINT_RULE,
     TopologyRuleDetails,
     format_capacity,
     format_names,
@@ -68,6 +70,7 @@ class FilterConstraints:
     - ``bars``: the node restrictions of each group.
     - ``rules``: the other constraints of each group.
     - ``reasons``: the position of each constraint's description in a report.
+    - ``names``: the resource or rule of each description, without amounts or names of objects.
 
     The constructor raises ``OutOfTime`` at the deadline ``left``.
     """
@@ -90,19 +93,24 @@ class FilterConstraints:
         self.bars: list[list[NodeRestriction]] = [[] for _ in problem.groups]
         self.rules: list[list[PlacementRule]] = [[] for _ in problem.groups]
         self.reasons: dict[str, int] = {}
-        for plugin in (
-            *(
-                self._node_restrictions,
-                self._resources,
-                self._ports,
-                self._claims,
-                self._attach_limits,
-            ),
-            *(self._anti_affinity, self._running_anti_affinity, self._affinity, self._spread),
+        self.names: dict[str, str] = {}
+        for name, plugin in (
+            (NODE_SELECTION_RULE, self._node_restrictions),
+            ("resources", self._resources),
+            ("host port", self._ports),
+            ("volume", self._claims),
+            ("volume limit", self._attach_limits),
+            ("anti-affinity", self._anti_affinity),
+            ("anti-affinity", self._running_anti_affinity),
+            ("affinity", self._affinity),
+            ("topology spread", self._spread),
         ):
             for constraint in plugin():
                 check_deadline(left)
                 self.reasons.setdefault(constraint.reason, len(self.reasons))
+                self.names.setdefault(
+                    constraint.reason, getattr(constraint, "resource", "") or name
+                )
                 if not isinstance(constraint, NodeRestriction):
                     for member in constraint.roles:
                         self.rules[member].append(constraint)
@@ -146,6 +154,7 @@ class FilterConstraints:
                 reason = (
                     f"{group.name} does not tolerate the taint {taint_text} of {nodes.but(allowed)}"
                 )
+                self.names[reason] = TAINT_RULE
                 yield NodeRestriction(reason, g, allowed)
             allowed = nodes.wanted(group.spec)
             if allowed is not nodes.all:

@@ -12,6 +12,7 @@ from wavetank.checks.findings import (
     ManifestFinding,
     Severity,
     SimilarObjects,
+    covering_triggers,
     describe_similar_objects,
 )
 from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, object_index
@@ -61,7 +62,7 @@ class Baseline:
     - ``_generated``: the sources of the Secrets that are generated in the base.
     - ``_supplied``: the objects that the base lacks, but for which its input has a likely supplier.
     - ``_missing``: the other objects that the base needs and lacks, under old and new names.
-    - ``_findings_by_identity``: its findings, under old and new names.
+    - ``_findings_by_identity``: its findings, under old and new names, and without the subject.
     """
 
     def __init__(self, base: CheckResult, new: Manifests, renamed: Mapping[str, str]) -> None:
@@ -88,6 +89,7 @@ class Baseline:
             ):
                 object_name, subject = names
                 for key in (
+                    (object_name,),
                     (object_name, subject),
                     (self._rename(object_name), subject),
                     map(self._rename, names),
@@ -107,6 +109,14 @@ class Baseline:
             for each in identities
             for old in self._findings_by_identity.get(_normalize_identity(each), ())
         }
+
+    def _wider(self, finding: ManifestFinding, name: str) -> set[ManifestFinding]:
+        """Return the base's findings for the object that have these triggers and further ones.
+
+        A finding takes its subject from its first trigger, so fixing that one changes the identity.
+        """
+        similar = self._base_findings([(finding.type.id, name)])
+        return {old for old in similar if finding.triggers and finding.triggers < old.triggers}
 
     def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
         return _evidence_with_field_value(old, self._old) == _evidence_with_field_value(
@@ -128,16 +138,20 @@ class Baseline:
         return [
             name
             for name, identities in _finding_identities(finding, self._new).items()
-            if not any(map(covers, self._base_findings(identities)))
-            or (name == finding.about and self._new_triggers(finding))
+            if not any(map(covers, self._base_findings(identities) or self._wider(finding, name)))
+            or self._new_triggers(finding, identities if finding.about else finding.identities)
         ]
 
-    def _new_triggers(self, finding: ManifestFinding) -> list[str]:
-        """Return the faults that the base's finding lacks, such as a permission."""
-        known = {text for old in self._base_findings([finding.identity]) for text in old.triggers}
+    def _new_triggers(
+        self, finding: ManifestFinding, identities: Iterable[FindingIdentity]
+    ) -> list[str]:
+        """Return the faults that the base's findings lack, such as a permission."""
+        known = {text for old in self._base_findings(identities) for text in old.triggers}
         known = set(_normalize_identity((*known, *map(self._rename, known))))
         return sorted(
-            e for e in finding.triggers if known and _normalize_identity([e])[0] not in known
+            each
+            for each in finding.triggers
+            if known and known.isdisjoint(_normalize_identity(covering_triggers(each)))
         )
 
     def has(self, finding: ManifestFinding) -> bool:
@@ -157,7 +171,8 @@ class Baseline:
             has_more_now = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
             is_in_base = any(self._is_unchanged(each, finding) for each in earlier)
             return finding if has_more_now and not is_in_base else None
-        if 0 < len(added := self._new_triggers(finding)) < len(finding.triggers):
+        added = self._new_triggers(finding, _finding_identities(finding, self._new)[names[0]])
+        if 0 < len(added) < len(finding.triggers):
             line = f"the base has a part of this, but not: {', '.join(added)}"
             finding = evolve(finding, story=(*finding.story, line))
         if not finding.others or not finding.about:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.capacity_shortages import format_infeasibility_reasons
+from wavetank.checks.constraint_triggers import blocking_constraints, scheduling_triggers
 from wavetank.checks.experiment import (
     Experiment,
     ExperimentStep,
@@ -25,17 +26,16 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
     max_unavailable_advice,
 )
-from wavetank.checks.triggers import SCHEDULING_TRIGGER
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
     PodGroup,
-    Undecided,
     decide_feasibility,
 )
 from wavetank.invariants.feasibility.deadline import TimeLeft, start_deadline
 from wavetank.invariants.feasibility.preemption import possible_victims, preemption_threshold
 from wavetank.invariants.feasibility.problem import (
+    PlacementProblem,
     affinity_of,
     anti_affinity_of,
     hard_spread_constraints,
@@ -97,7 +97,7 @@ def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[Manife
         elif limits.max_unavailable == 0:
             need_surge.append(workload)
     if len(need_surge) > 1 and isinstance(
-        _solve_with_surge_pods(need_surge, wanted, time_left), Feasible
+        decide_feasibility(_with_surge_pods(need_surge, wanted), left=time_left), Feasible
     ):
         return
     for index, workload in enumerate(need_surge):
@@ -107,10 +107,8 @@ def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[Manife
         yield from _check_surge_capacity(workload, wanted, time_left)
 
 
-def _solve_with_surge_pods(
-    surging: Sequence[Workload], wanted: PodDemand, left: TimeLeft
-) -> Feasible | Infeasible | Undecided:
-    """Decide whether everything fits with one extra pod for each of these workloads.
+def _with_surge_pods(surging: Sequence[Workload], wanted: PodDemand) -> PlacementProblem:
+    """Return the placement problem with one extra pod for each of these workloads.
 
     If all the extra pods fit together, each fits alone.
     """
@@ -123,7 +121,7 @@ def _solve_with_surge_pods(
         for each in problem.groups
     )
     groups += tuple(wanted.template(workload, 1, "next") for workload in not_yet_added.values())
-    return decide_feasibility(evolve(problem, groups=groups), left=left)
+    return evolve(problem, groups=groups)
 
 
 def _constraints_ignore_revision(group: PodGroup) -> bool:
@@ -150,7 +148,8 @@ def _check_surge_capacity(
 ) -> Iterator[ManifestFinding]:
     """Report a rollout whose first surge pod does not fit while no old pod may be deleted."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
-    answer = _solve_with_surge_pods((workload,), wanted, left)
+    problem = _with_surge_pods((workload,), wanted)
+    answer = decide_feasibility(problem, left=left)
     if isinstance(answer, Infeasible) and not _can_preempt_for_surge(workload, wanted, left):
         yield ManifestFinding(
             ROLLOUT_STUCK,
@@ -163,7 +162,7 @@ def _check_surge_capacity(
             f"{max_unavailable_advice(workload.replicas)}, or add a node that fits the surge pod",
             about_nodes=True,
             blames=_host_port_fields(workload),
-            triggers=[SCHEDULING_TRIGGER],
+            triggers=scheduling_triggers(blocking_constraints(problem)),
             about=kind_and_key_of(workload.template_of),
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,

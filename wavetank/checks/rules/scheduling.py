@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from copy import copy
 
 from attrs import evolve
 
 from wavetank.checks.capacity_shortages import format_infeasibility_reasons, is_capacity_shortage
+from wavetank.checks.constraint_triggers import blocking_constraints, scheduling_triggers
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -192,15 +193,45 @@ def _report_infeasible(
     for reasons in (answer.reasons, *answer.further):
         titles = (title for each in reasons for title in facts_of(each).objects)
         workloads = tuple(dict.fromkeys(names.get(each, each) for each in titles))
-        cause = "capacity" if is_capacity_shortage(reasons) else "constraints"
         yield ManifestFinding(
             PODS_UNSCHEDULABLE,
             format_infeasibility_reasons(reasons),
             REDUCE_DEMAND_ADVICE if is_capacity_shortage(reasons) else suggestion,
             about_nodes=True,
             mentions=workloads,
-            triggers=[f"{cause} for {each}" for each in workloads] or [cause],
+            triggers=_infeasibility_triggers(wanted, reasons, names),
         )
+
+
+def _infeasibility_triggers(
+    wanted: PodDemand, reasons: Sequence[str], names: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield ``cpu for Deployment shop/web`` and so on. ``names``: kind and key by title."""
+    cause = "capacity" if is_capacity_shortage(reasons) else "constraints"
+    titles = {title for each in reasons for title in facts_of(each).objects}
+    problem, is_daemon = wanted.problem, reasons[0] in wanted.refused
+    if is_daemon:
+        pods = _refused_daemon_pods(wanted)[wanted.refused.index(reasons[0])]
+        problem, titles = evolve(problem, groups=tuple(pods)), {pods[0].name}
+    blocking = blocking_constraints(problem, lambda group: group.name in titles)
+    for title in titles:
+        suffix = f" for {names.get(title, title)}"
+        general = cause if is_daemon else cause + suffix
+        yield from scheduling_triggers(blocking, general, "{}" + suffix)
+    if not titles:
+        yield cause
+
+
+def _refused_daemon_pods(wanted: PodDemand) -> list[list[PodGroup]]:
+    """Return the pods that each entry of ``wanted.refused`` is about, bound to their nodes."""
+    handled = {(pod.group, node.name) for node in wanted.problem.nodes for pod in node.running}
+    waiting = set(wanted.problem.groups)
+    refused: dict[str, list[PodGroup]] = {}
+    for step in wanted.daemon_steps:
+        bound = evolve(step.group, spec=evolve(step.group.spec, node_name=step.node))
+        if (step.group, step.node) not in handled and bound not in waiting:
+            refused.setdefault(bound.name, []).append(bound)
+    return list(refused.values())
 
 
 FINDING_TYPES = (PLACEMENT_UNDECIDED,)

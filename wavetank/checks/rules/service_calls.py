@@ -79,7 +79,9 @@ def check_service_calls(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each address that cannot be resolved or has no such port."""
     return merge_similar_findings(
         (
-            call.caller.title if finding.is_a(DNS_POLICY_HIDES_SERVICES) else call.address.host,
+            call.caller.title
+            if finding.is_a(DNS_POLICY_HIDES_SERVICES)
+            else (call.address.host, finding.triggers),
             finding,
         )
         for call in all_calls(manifests)

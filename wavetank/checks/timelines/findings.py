@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.constraint_triggers import named_triggers, observed_triggers
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.routine_operations import group_evidence
 from wavetank.checks.rules.operations import (
@@ -63,7 +64,7 @@ def pair_findings(target: OperationsTarget, subject: Subject) -> Iterator[Manife
                 Severity.WARNING,
                 about_nodes=not is_quota,
                 about=name,
-                triggers=[trigger],
+                triggers=named_triggers(trigger, observed_triggers(target.run, name, details)),
                 reasons=reasons,
             )
         elif name in subject.services:

@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.constraint_triggers import named_triggers
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
@@ -163,7 +164,7 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
         field_path=path,
         subject=re.sub(r"\[\d+]", "", path),
         triggers=[re.sub(r"\[\d+]", "", each) for each in fields if each and not is_quota]
-        or ["quota" if is_quota else "admission"],
+        or named_triggers("quota" if is_quota else "admission", facts.names),
         fixes=fixes,
         is_conditional=severity is Severity.WARNING,
     )

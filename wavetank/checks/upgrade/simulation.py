@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.constraint_triggers import observed_triggers
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.fixes.choice import with_best_fix
 from wavetank.checks.fixes.proposals import max_unavailable_edit
@@ -325,6 +326,7 @@ class _UpgradeSimulation:
                     story=(f"{lines[0]} in the upgrade", *lines[1:]),
                     about_nodes=about_nodes,
                     reasons=reasons,
+                    triggers=observed_triggers(run, name, lines),
                     fixes=(*self._strategy_fixes(name, reasons, fix), Fix(fix)),
                 )
 
