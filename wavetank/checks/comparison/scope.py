@@ -8,7 +8,7 @@ from typing import Any
 from attrs import asdict, frozen
 
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 MAX_NAMES = 3
@@ -170,6 +170,4 @@ def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Itera
 
 def format_first_names(names: Sequence[str]) -> str:
     """Return the first few distinct names, and the number of the others."""
-    names = list(dict.fromkeys(names))
-    more = len(names) - MAX_NAMES
-    return ", ".join(names[:MAX_NAMES]) + f" and {more:,} more" * (more > 0)
+    return join_first(list(dict.fromkeys(names)), MAX_NAMES)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from attrs import define, field, frozen
 
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import format_count, join_first
 
 STEP_MESSAGE_TEMPLATES = {
     "cordon": "{node} is cordoned",
@@ -132,6 +132,4 @@ class WhatIfResult:
 
 def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
     """Join up to ``most`` distinct names, as in ``a, b, c, d and 7 more``."""
-    distinct = list(dict.fromkeys(names))
-    more = f" and {len(distinct) - most:,} more" if len(distinct) > most else ""
-    return ", ".join(distinct[:most]) + more
+    return join_first(list(dict.fromkeys(names)), most)
