@@ -47,7 +47,8 @@ def with_shared_heap_setting(name):
 
 
 def with_node_selector(label):
-    pod = claim_volumes() | {"nodeSelector": {label: "true"}}
+    key, _, value = label.partition("=")
+    pod = claim_volumes() | {"nodeSelector": {key: value or "true"}}
     return [workload(pod=pod), claim(storageClassName="ceph-block")]
 
 
@@ -107,6 +108,7 @@ def with_neighbour_workload(name):
         ("heap-exceeds-memory-limit", with_shared_heap_setting, "JVM_OPTS", "JAVA_OPTS"),
         ("rollout-blocked-by-volume", with_node_selector, "worker", "zigbee"),
         ("rollout-blocked-by-volume", with_node_selector, "shared", "dedicated"),
+        ("rollout-blocked-by-volume", with_node_selector, "dedicated=false", "dedicated=cache"),
         ("rollout-blocked-by-volume", with_node_selector, "example.com/ssd", "example.com/web"),
         ("ingress-backend-missing", with_ingress_class, "traefik", "nginx"),
         ("service-unreachable", with_deny_policy, "postgres", "dashboard"),

@@ -142,6 +142,8 @@ def test_duplicate_that_depends_on_the_release_namespace_is_not_invalid(helm, ow
         "chart/templates/b.yaml": text % ("default", "c"),
     }
     assert unread(read(files)) == {"ConfigMap default/a": expected}
+    with use_default_namespace("default"):
+        assert unread(read(files)) == {"ConfigMap default/a": "invalid"}
     with use_default_namespace("shop"):
         assert bool(unread(read(files))) == (expected == "invalid")
     assert not unread(read(files | {"chart/templates/a.yaml": text % (own, "c")}))

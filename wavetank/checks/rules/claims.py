@@ -250,7 +250,8 @@ def _requests_device(workload: Workload) -> bool:
 
 def _selects_dedicated_node(workload: Workload) -> bool:
     """Return whether its only pod selects a label that reserves nodes, of which it needs one."""
-    words = {e.rpartition("/")[2] for label in workload.spec.node_selector.items() for e in label}
+    labels = (label for label in workload.spec.node_selector.items() if label[1] != "false")
+    words = {each.rpartition("/")[2] for label in labels for each in label}
     return workload.replicas == 1 and not words.isdisjoint(("dedicated", workload.name))
 
 

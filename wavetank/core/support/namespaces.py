@@ -14,12 +14,17 @@ from wavetank.core.support.errors import BadInput, truncate_name
 
 _DNS_LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 
-_current = ContextVar("namespace", default="default")
+_current = ContextVar("namespace", default="")
 
 
 def current_namespace() -> str:
     """Return the namespace that readers give to objects without one."""
-    return _current.get()
+    return _current.get() or "default"
+
+
+def is_namespace_given() -> bool:
+    """Return whether the user chose the current namespace, even if it is ``default``."""
+    return bool(_current.get())
 
 
 def check_namespace(name: str | None, origin: str) -> None:
@@ -35,7 +40,7 @@ def check_namespace(name: str | None, origin: str) -> None:
 def use_default_namespace(name: str | None) -> Iterator[None]:
     """Within the block, read objects without a namespace into ``name``. None changes nothing."""
     check_namespace(name, "--namespace")
-    token = _current.set(name or current_namespace())
+    token = _current.set(name or _current.get())
     try:
         yield
     finally:

@@ -19,7 +19,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.support.namespaces import current_namespace, is_namespace_given
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
@@ -209,7 +209,7 @@ def render_in_assumed_namespace(
     """
     found = render(draft)
     repeated = _conflicting_objects(found, "default")
-    if not repeated or current_namespace() != "default":
+    if not repeated or is_namespace_given():
         return found
     try:
         elsewhere = render(ReleaseDraft(draft.space, draft.name, draft.place, "elsewhere"))
