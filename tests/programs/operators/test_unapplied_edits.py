@@ -93,6 +93,8 @@ def verdict(hunt, *words):
     [
         ("ImmutableField", "keeping the first value", "listed"),
         ("ValidationFailed", "", "listed"),
+        ("Stalled", "", "listed"),
+        ("RolloutStalled", "waiting for pods", "edit:spec.size/refused"),
         ("ConnectionRefused", "retrying", "edit:spec.size/refused"),
         ("Updating", "waiting for the rollout", "edit:spec.size/refused"),
         ("Updating", "the cache is invalid and immutable", "edit:spec.size/refused"),
@@ -216,6 +218,30 @@ def test_a_script_may_end_with_a_refused_edit(tmp_path):
     hunt = site_hunt(tmp_path, HOLDS_BACK % ("!=", "Immutable", ""))
     outcome = hunt.judged(find_scenario(hunt, "size"), ())
     assert hunt.oracle.complaints(outcome) and not first_run_doubts(hunt.oracle, outcome)
+
+
+def test_a_refused_edit_does_not_excuse_a_resource_that_was_never_ready(tmp_path):
+    source = HOLDS_BACK.replace('True, "Applied"', 'spec["size"] > 1, "Quorum"')
+    hunt = site_hunt(tmp_path, source % ("!=", "Immutable", ""))
+    doubts = first_run_doubts(hunt.oracle, hunt.judged(find_scenario(hunt, "size"), ()))
+    assert doubts == ["Site default/home ends with Ready=False (Quorum)"]
+
+
+def test_an_edit_whose_request_is_rejected_is_reported_once(tmp_path):
+    source = """
+    container = {"name": "a", "image": "a:1", "args": [str(spec["size"])]}
+    template = {"spec": {"restartPolicy": "Never", "containers": [container]}}
+    ensure(site, "/apis/batch/v1", "jobs", spec={"template": template})
+    is_new(site, "configmaps", data={"note": spec["note"]})
+    """
+    hunt = site_hunt(tmp_path, source, "garbagecollector", size=3, note="a")
+    result = hunt.go(Budget(steps=3000), 0, known=KnownFindings("operator"), accepts_all=True)
+    for value in ("to 4", "to 2"):  # by itself, each would be undecided
+        assert hunt.oracle.undecided_edit(find_scenario(hunt, value).operations)
+    assert [each.id for each in result.accepted if ":spec." in each.id] == [
+        "operator/operator_requests_eventually_succeed/Site/edit:spec.size/PATCH-jobs-422",
+        f"{PREFIX}edit:spec.note/task",
+    ]
 
 
 def test_a_message_is_not_taken_for_a_fix(tmp_path):

@@ -123,10 +123,20 @@ class FindingLedger:
     def rejected_runs(self) -> set[Operations]:
         """The fault-free runs whose finding is a rejected request, which explains the rest."""
         return {
-            each.plan.operations
+            operations
             for name, each in self._seen.items()
             if name.invariant == REJECTED_REQUEST_INVARIANT and not name.fault
+            for operations in (each.plan.operations, *self._similar_edits(each))
         }
+
+    def _similar_edits(self, sighting: Sighting) -> Iterator[Operations]:
+        """Yield the runs so far in which another edit of the same field has the same symptom."""
+        fields = sighting.operation.edited_fields
+        for each in filter(self._oracle.has_run, self._systematic()):
+            if fields and each[-1].edited_fields == fields:
+                outcome = self._oracle.fault_free(evolve(sighting.plan, operations=each))
+                if sighting.causes & violation_causes(outcome, sighting.id.invariant):
+                    yield each
 
     # -- The ids of a run -------------------------------------------------------------------------
 

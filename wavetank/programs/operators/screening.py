@@ -74,9 +74,11 @@ def describe_awaited(outcome: OperatorRun) -> str:
 
 def first_run_doubts(oracle: FinalStateOracle, outcome: OperatorRun) -> list[str]:
     """Return the signs that the resources do not work after their creation."""
-    doubts = oracle.doubts(outcome)
-    if not oracle.unapplied_edit(outcome.operations):  # a script may end with a refused edit
-        doubts += oracle.complaints(outcome)
+    applied = outcome  # a script may end with a refused edit, so judge the status before that
+    while oracle.complaints(applied) and oracle.unapplied_edit(applied.operations):
+        plan = OperatorPlan(outcome.cluster.fate.seed, applied.operations[:-1])
+        applied = oracle.fault_free(plan)
+    doubts = oracle.doubts(outcome) + oracle.complaints(applied)
     pending = OperatorHuntCoverage.of(outcome.cluster).pending_pods
     if stuck := next((each for each in pending if each.endswith(" not found)")), ""):
         doubts.append(f"{stuck} never starts; if users supply that, add it to the manifests")

@@ -22,7 +22,7 @@ Statements = dict[Statement, str]
 
 _FLAGS = ("True", "False")
 _REJECTION_CODE = re.compile(
-    r"\b(immutable|invalid|unsupported|not (supported|allowed)|rejected|stalled"
+    r"\b(immutable|invalid|unsupported|not (supported|allowed)|rejected|^stalled"
     r"|(?<!connection )refused|validation (failed|error)|failed validation)\b"
 )
 _FAILURE_CODE = re.compile(r"(?<!\bno )(?<!\bnot )\b(failed|failure|error|required)\b")
