@@ -116,7 +116,7 @@ def final_state(
         if _is_revision_history(obj):
             continue
         data = encode_object(obj)
-        content = {"labels": dict(meta.labels), **desired_state(data)} if is_created else {}
+        content = {"labels": _own_labels(obj), **desired_state(data)} if is_created else {}
         if is_custom:
             content["status"] = without_volatile_status(data.get("status") or {}, plane.clock)
             if meta.deletion_timestamp is not None:
@@ -126,12 +126,21 @@ def final_state(
             kept = {
                 key: text for key, text in annotations if not _BOOKKEEPING_ANNOTATION.search(key)
             }
-            content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
+            content = {"labels": _own_labels(obj), "annotations": kept, **desired_state(data)}
         if is_detailed and (is_created or not is_custom):
             content[DETAILS] = _details(obj, data, content.get("annotations", ()))
             content[DETAILS].update(_claim_sizes(plane, obj))
         entries.append([normalize(object_name(obj)), map_strings(content, normalize)])
     return entries
+
+
+def _own_labels(obj: Any) -> dict[str, str]:
+    """Return the labels, except those that a Job without any takes from its pod template.
+
+    They are stored with the Job's next write, so they only show whether there was one.
+    """
+    is_default = obj.kind == "Job" and obj.metadata.labels == obj.spec.template.labels
+    return {} if is_default else dict(obj.metadata.labels)
 
 
 def _details(obj: Any, data: dict[str, Any], compared: Collection[str]) -> dict[str, Any]:

@@ -100,7 +100,7 @@ def fresh_start_expectation(
 
 
 def unexempted_expectation(
-    fresh: StateEntries, before: StateEntries, found: StateEntries
+    fresh: StateEntries, before: StateEntries, found: StateEntries, requested: Collection[Any] = ()
 ) -> StateEntries | None:
     """Return an expectation without exemptions, or None if the last edit has had some effect.
 
@@ -118,7 +118,9 @@ def unexempted_expectation(
     if _shows_in_an_object(without_status(fresh), before, found):
         return None
     # A status that responds to the edit does not excuse a stale object, only the rest of itself.
-    if any(path.startswith("status") for _, path in differing_places(before, found)):
+    # If it omits a requested value that a fresh start shows, the response may be only a hash.
+    has_responded = any(path.startswith("status") for _, path in differing_places(before, found))
+    if has_responded and _values_in_status(fresh, requested) <= _values_in_status(found, requested):
         fresh = without_status(fresh)
     compared = [each for each in fresh if each[1] != OPTIONAL_VALUE]
     pairs, missing, extra = pair_by_distance(compared, found, entry_distance)
@@ -129,6 +131,13 @@ def unexempted_expectation(
     required += ([name, ANY_VALUE] for name, _ in extra)
     is_renamed = any(name not in earlier for name, _ in extra)
     return required + [[name, ANY_VALUE] for name, _ in missing if not is_renamed]
+
+
+def _values_in_status(entries: StateEntries, values: Collection[Any]) -> set[str]:
+    """Return those of the strings and numbers that some status contains as whole words."""
+    text = str([content.get("status") for _, content in entries if isinstance(content, dict)])
+    words = {str(each) for each in values if type(each) in (str, int, float)} - {""}
+    return {each for each in words if re.search(rf"(?<!\w){re.escape(each)}(?!\w)", text)}
 
 
 def _shows_in_an_object(fresh: StateEntries, before: StateEntries, found: StateEntries) -> bool:

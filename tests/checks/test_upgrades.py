@@ -252,6 +252,12 @@ def test_the_trace_replays_without_secret_values(name, tmp_path):
     assert "two" not in repr(found.shown.config.patches) + repr(found.story)
 
 
+def test_a_rejection_by_a_quota_has_the_resource_as_its_trigger(tmp_path):
+    old = [obj("ResourceQuota", "q", spec={"hard": {"services": 1}}), workload(), service()]
+    (found,) = findings(tmp_path, old, [*old, service("db")])
+    assert (found.type.id, found.triggers) == (REJECTED, {"quota services"})
+
+
 def test_the_tool_decides_about_deletions_and_defaulted_fields(tmp_path):
     assert not findings(tmp_path, *FAULTS["used ConfigMap"][:2], "kubectl")
     (found,) = findings(tmp_path, *SOUND["Recreate with a patch"], "server-side")

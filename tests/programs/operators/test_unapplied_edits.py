@@ -54,6 +54,7 @@ def expose(**annotations):
     rules = [{"host": f"host{spec['size']}"}]
     ensure(site, "/apis/networking.k8s.io/v1", "ingresses", spec={"rules": rules}, metadata=meta)
 """
+STATUS_HASH = "apply(); report(hash=str(spec).encode().hex()); "
 HOLDS_BACK = """
 if old and spec["size"] %s int(old["data"]["size"]):
     return ready(False, %r, %r)
@@ -173,6 +174,17 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
         ),
         ("apply(); old or report(pull=spec['image'])", "image", "edit:spec.image/stale-Site"),
         ("apply(); old or report(firstSize=spec['size'])", "size", "held"),
+        (
+            STATUS_HASH + "old or report(pull=f'pull {spec[\"image\"]}')",
+            "image",
+            "edit:spec.image/stale-Site",
+        ),
+        (STATUS_HASH + "report(pull=spec['image'])", "image", "held"),
+        (
+            STATUS_HASH + "old or report(first=spec['image']); report(now=spec['image'])",
+            "image",
+            "held",
+        ),
     ],
 )
 def test_an_edit_that_reaches_only_a_job_or_the_status(tmp_path, source, field, expected):
@@ -242,6 +254,16 @@ def test_an_edit_whose_request_is_rejected_is_reported_once(tmp_path):
         "operator/operator_requests_eventually_succeed/Site/edit:spec.size/PATCH-jobs-422",
         f"{PREFIX}edit:spec.note/task",
     ]
+
+
+def test_a_job_without_labels_ends_alike_whether_or_not_it_is_written_again(tmp_path):
+    source = """
+    template = {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a:1"}]}}
+    ensure(site, "/apis/batch/v1", "jobs", spec={"template": template})
+    """
+    hunt = site_hunt(tmp_path, source, "garbagecollector")
+    result = hunt.go(Budget(steps=3000), 0, known=KnownFindings("operator"), accepts_all=True)
+    assert [each.id for each in result.accepted if "labels" in each.id] == []
 
 
 def test_a_message_is_not_taken_for_a_fix(tmp_path):

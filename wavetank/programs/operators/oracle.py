@@ -246,7 +246,7 @@ class FinalStateOracle:
         # After a deletion, retained objects differ from a fresh start for another reason.
         is_only_edited = _ends_with_edits(plan)
         if earlier and is_only_edited and not any(describe_final_differences(required, found)):
-            return unexempted_expectation(expected, earlier[-1], found) or required
+            return unexempted_expectation(expected, earlier[-1], found, requested) or required
         return required
 
     def _fresh_complaints(self, plan: OperatorPlan, fresh: OperatorRun) -> list[str]:
