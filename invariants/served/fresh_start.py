@@ -16,13 +16,15 @@ from typing import Any
 from wavetank.invariants.kube.oracle.object_diff import ALLOCATED_FIELDS
 from wavetank.invariants.own.exemptions import CURRENT_STATE_FIELDS, RETAINED_KINDS
 from wavetank.invariants.served.final_state import (
-    ANY_VALUE,
     CLAIM_SIZE,
     DETAILS,
     MOCK_STATE_ENTRY,
+    StateEntries,
+)
+from wavetank.invariants.served.state_comparison import (
+    ANY_VALUE,
     OPTIONAL_VALUE,
     OTHER_KEYS_ALLOWED,
-    StateEntries,
     count_differences,
     describe_final_differences,
     entry_distance,

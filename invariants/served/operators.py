@@ -16,12 +16,8 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.object_diff import describe_differences, desired_state
 from wavetank.invariants.served.final_state import IGNORED_KINDS as IGNORED_KINDS
 from wavetank.invariants.served.final_state import UID_PATTERN as UID_PATTERN
-from wavetank.invariants.served.final_state import (
-    describe_final_differences,
-    final_state,
-    mock_entries,
-    object_name,
-)
+from wavetank.invariants.served.final_state import final_state, mock_entries, object_name
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import parse_json, to_canonical_json

@@ -17,7 +17,6 @@ from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, is_paused
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
 from wavetank.invariants.served.final_state import (
     StateEntries,
-    describe_final_differences,
     final_state,
     has_details,
     mock_entries,
@@ -29,6 +28,7 @@ from wavetank.invariants.served.operators import (
     made_by_the_operator,
     state_of_the_mocks,
 )
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw

@@ -13,7 +13,7 @@ from wavetank.core.runs.step_failures import finding_for_error
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.served.final_state import describe_final_differences
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import symptom_of
 from wavetank.invariants.validation import wrap_with_validation
 from wavetank.model.cluster.clock import PassTime

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.state import has_real_components
-from wavetank.invariants.served.final_state import cluster_outcome, describe_final_differences
+from wavetank.invariants.served.final_state import cluster_outcome
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import copy_facts
 from wavetank.model.api.json_text import parse_json
 from wavetank.model.cluster.cluster import ControlPlane

@@ -8,7 +8,7 @@ import pytest
 
 from tests.programs.operators.support import CASES, EXAMPLES, hunt_for, run_creation_scenario
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.served.final_state import describe_final_differences
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.programs.operators.plan import OperatorPlan

@@ -16,14 +16,13 @@ from tests.programs.operators.support import (
 )
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.known_findings import KnownFindings
-from wavetank.invariants.served.final_state import (
+from wavetank.invariants.served.final_state import CLAIM_SIZE, DETAILS
+from wavetank.invariants.served.fresh_start import fresh_start_expectation, unexempted_expectation
+from wavetank.invariants.served.state_comparison import (
     ANY_VALUE,
-    CLAIM_SIZE,
-    DETAILS,
     describe_final_differences,
     redact_secrets,
 )
-from wavetank.invariants.served.fresh_start import fresh_start_expectation, unexempted_expectation
 from wavetank.model.api.object_codec import decode_object
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT

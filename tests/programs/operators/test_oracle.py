@@ -16,7 +16,10 @@ from tests.programs.operators.support import (
 )
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.invariants.served.final_state import describe_final_differences, widen_expectation
+from wavetank.invariants.served.state_comparison import (
+    describe_final_differences,
+    widen_expectation,
+)
 from wavetank.programs.operators.plan import OperatorPlan
 
 SAME_END = "operator_converges_to_fault_free_state"

@@ -23,11 +23,8 @@ from wavetank.invariants.applicability import components_checked_by
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.served.final_state import (
-    StateEntries,
-    cluster_outcome,
-    describe_final_differences,
-)
+from wavetank.invariants.served.final_state import StateEntries, cluster_outcome
+from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
 from wavetank.programs.kubernetes.cluster import config_with_real_components

@@ -13,8 +13,8 @@ from attrs import evolve, frozen
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.served.final_state import (
-    cluster_outcome,
+from wavetank.invariants.served.final_state import cluster_outcome
+from wavetank.invariants.served.state_comparison import (
     describe_final_differences,
     widen_expectation,
 )

@@ -16,16 +16,7 @@ from typing import Any
 from attrs import define, evolve, field
 
 from wavetank.invariants.own.exemptions import references_deleted_object
-from wavetank.invariants.served.final_state import (
-    OPTIONAL_VALUE,
-    StateEntries,
-    describe_final_differences,
-    object_name,
-    redact_secrets,
-    widen_expectation,
-    widen_status_expectation,
-    without_details,
-)
+from wavetank.invariants.served.final_state import StateEntries, object_name, without_details
 from wavetank.invariants.served.fresh_start import (
     fresh_start_expectation,
     kind_of_entry,
@@ -34,6 +25,13 @@ from wavetank.invariants.served.fresh_start import (
     without_status,
 )
 from wavetank.invariants.served.operators import VOLUME_KINDS
+from wavetank.invariants.served.state_comparison import (
+    OPTIONAL_VALUE,
+    describe_final_differences,
+    redact_secrets,
+    widen_expectation,
+    widen_status_expectation,
+)
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta

@@ -14,12 +14,8 @@ from typing import Any, cast
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.served.final_state import (
-    OPTIONAL_VALUE,
-    StateEntries,
-    describe_final_differences,
-    without_details,
-)
+from wavetank.invariants.served.final_state import StateEntries, without_details
+from wavetank.invariants.served.state_comparison import OPTIONAL_VALUE, describe_final_differences
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS, OperatorCluster
