@@ -27,14 +27,8 @@ _PAUSE_FIELD = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
 def is_paused(obj: KubeObject) -> bool:
     """Return whether a custom resource's spec has ``paused: true`` or an equivalent field."""
     spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
-    return has_pause_setting(spec)
-
-
-def has_pause_setting(fields: Mapping[str, Any]) -> bool:
-    """Return whether one of the fields is ``paused: true`` or an equivalent."""
     return any(
-        it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name))
-        for name, it in fields.items()
+        it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name)) for name, it in spec.items()
     )
 
 

@@ -28,6 +28,12 @@ from wavetank.invariants.served.operators import (
     made_by_the_operator,
     state_of_the_mocks,
 )
+from wavetank.invariants.served.pod_configuration import (
+    POD_CONFIGURATION_ENTRY,
+    StartData,
+    configuration_at_pod_start,
+    describe_outdated_pods,
+)
 from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.custom_resources import CustomResource
@@ -91,7 +97,7 @@ def _fresh_start_entries(observed: tuple[LeftAlone, ...]) -> StateEntries:
     "served",
     source=CONTROLLER_FAQ_SOURCE,
     sees=(LeftAlone,),
-    ghosts=(made_by_the_operator, deleted_by_users, state_of_the_mocks),
+    ghosts=(made_by_the_operator, deleted_by_users, state_of_the_mocks, configuration_at_pod_start),
 )
 def operator_keeps_children_up_to_date(
     before: ControlPlane,
@@ -101,9 +107,14 @@ def operator_keeps_children_up_to_date(
     made: CreatedByUid,
     deleted: NameSet,
     mocks: str,
+    started: StartData | None = None,
 ) -> Iterator[str]:
     """After an edit, the operator's objects match what it creates for the edited resource."""
     if expected := _fresh_start_entries(observed):
+        if started:
+            values = dict(expected).get(POD_CONFIGURATION_ENTRY, ())
+            yield from describe_outdated_pods(after, started, values)
+        expected = [each for each in expected if each[0] != POD_CONFIGURATION_ENTRY]
         names = {name for name, _ in expected}
         found = final_state(after, made, names, is_detailed=has_details(expected))
         found += mock_entries(after, mocks)

@@ -15,7 +15,7 @@ from wavetank.search.hunts.budget import Budget
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.hunt import OperatorHunt
-    from wavetank.programs.operators.results import OperatorHuntResult, SkippedSample
+    from wavetank.programs.operators.results import OperatorHuntResult, SkippedSample, UndecidedEdit
 
 
 def print_ids(ids: Sequence[str]) -> None:
@@ -64,9 +64,13 @@ class FindingReport:
 
     def print_summary(self, result: OperatorHuntResult) -> None:
         """Print undecided edits, accepted findings, unused entries and each resource's verdict."""
-        for edit in result.undecided_edits:
-            print_line(f"not applied, perhaps on purpose: {edit.description}", style="bold")
-            print_ids([edit.id])
+        alike: dict[tuple[Any, ...], list[UndecidedEdit]] = {}
+        for edit in result.undecided_edits:  # a task leaves every edit unapplied for one reason
+            key = edit.samples if edit.id.endswith("/task") else (edit.id,)
+            alike.setdefault(key, []).append(edit)
+        for edits in alike.values():
+            print_line(f"not applied, perhaps on purpose: {edits[0].description}", style="bold")
+            print_ids([each.id for each in edits])
         for each in result.accepted:
             print_line(f"accepted: {each.id}{f' ({each.reason})' if each.reason else ''}")
         for name in self._unused(result):

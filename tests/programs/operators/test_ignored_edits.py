@@ -220,7 +220,9 @@ def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path)
     assert reasons.keys().isdisjoint(("spec.size", "spec.timeout", "spec.podAnnotations"))
     assert (reasons["spec.region"], reasons["spec.comment"]) == (IMMUTABLE, NO_EFFECT)
     assert reasons["spec.paused"].startswith("the operator stops reconciling")
-    assert not result.undecided_edits
+    assert [each.id.rpartition("Site/")[2] for each in result.undecided_edits] == [
+        "edit:spec.paused/paused"
+    ]
     assert reasons["spec.resources.limits"] == NOT_REACHED
     assert f"  spec.region of Site default/home: {IMMUTABLE}" in result.coverage.lines()
     assert_documented("\n".join(result.coverage.lines()))

@@ -1,4 +1,4 @@
-"""An edit that is not applied passes only if behaviour and an API convention both excuse it."""
+"""An edit that is not applied passes only if the operator refuses it with a reason code."""
 
 import json
 from textwrap import dedent, indent
@@ -85,7 +85,8 @@ def verdict(hunt, *words):
         ids = [*undecided_edits(hunt.oracle, [plan.operations])] or ["listed"]
     else:
         ledger = FindingLedger(KnownFindings("operator"), hunt.oracle, lambda: [plan.operations])
-        ids = [each.id for each in ledger.sightings(plan, hunt.judged(plan, ()))] or ["held"]
+        ids = [each.id for each in ledger.sightings(plan, hunt.judged(plan, ()))]
+        ids = ids or [*undecided_edits(hunt.oracle, [plan.operations])] or ["held"]
     return " ".join(str(each).removeprefix(PREFIX) for each in ids)
 
 
@@ -126,7 +127,8 @@ def test_an_ignored_decrease_has_its_own_id(tmp_path):
 @pytest.mark.parametrize(
     ("field", "source", "expected"),
     [
-        ("paused", "spec['paused'] or apply()", "listed"),
+        ("paused", "spec['paused'] or apply()", "edit:spec.paused/paused"),
+        ("hold", "spec['hold'] or apply()", "edit:spec.hold/paused"),
         ("paused", "if old or not spec['paused']: apply()", "edit:spec.paused/stale-ConfigMap"),
         ("enabled", "if old or spec['enabled']: apply()", "edit:spec.enabled/stale-ConfigMap"),
         ("enabled", "spec['enabled'] and apply()", "edit:spec.enabled/paused"),
@@ -162,18 +164,22 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
         ),
         ("expose(); start_job()", "size", "held"),
         ('expose(); start_job(f\'run-{site["metadata"]["generation"]}\')', "image", "held"),
-        ("start_job(); report(succeeded=True)", "image", "listed"),
+        ("start_job(); report(succeeded=True)", "image", "edit:spec.image/task"),
         ("expose(hash=str(spec)); start_job()", "image", "edit:spec.image/stale-Job"),
-        ("apply(); report(**{'update' if old else 'create': spec['image']})", "image", "held"),
+        (
+            "apply(); report(**{'update' if old else 'create': spec['image']})",
+            "image",
+            "edit:spec.image/status",
+        ),
         ("start_job()", "image", "edit:spec.image/task"),
-        ("start_job(); report(phase='Succeeded')", "image", "listed"),
+        ("start_job(); report(phase='Succeeded')", "image", "edit:spec.image/task"),
         (
             "start_job(f'size-{spec[\"size\"]}'); report(phase='Succeeded')",
             "image",
             "edit:spec.image/stale-Job",
         ),
         ("apply(); old or report(pull=spec['image'])", "image", "edit:spec.image/stale-Site"),
-        ("apply(); old or report(firstSize=spec['size'])", "size", "held"),
+        ("apply(); old or report(firstSize=spec['size'])", "size", "edit:spec.size/status"),
         (
             STATUS_HASH + "old or report(pull=f'pull {spec[\"image\"]}')",
             "image",
@@ -183,7 +189,7 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
         (
             STATUS_HASH + "old or report(first=spec['image']); report(now=spec['image'])",
             "image",
-            "held",
+            "edit:spec.image/status",
         ),
     ],
 )
@@ -203,20 +209,6 @@ def test_replicas_are_left_to_an_autoscaler(tmp_path, target, expected):
     ensure(site, "/apis/autoscaling/v2", "horizontalpodautoscalers", spec=scaler)
     """
     assert verdict(site_hunt(tmp_path, source), "size") == expected
-
-
-@pytest.mark.parametrize(("annotations", "listed"), [("", 1), ("{'n': str(spec['size'])}", 0)])
-def test_a_pass_says_which_configuration_pods_must_reload(tmp_path, annotations, listed):
-    source = f"apply(); ensure(site, '/apis/apps/v1', 'deployments', spec=workload({annotations}))"
-    hunt = site_hunt(tmp_path, source, controllers="*")
-    assert verdict(hunt, "size") == "held"
-    report = "\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines())
-    assert report.count("pods that use ConfigMap default/home are not restarted") == listed
-
-
-def test_a_completed_task_is_declared_even_if_a_fresh_start_would_not_complete(tmp_path):
-    source = "start_job(); spec['size'] == 1 and report(phase='Succeeded')"
-    assert verdict(site_hunt(tmp_path, source, image="a:1"), "size") == "listed"
 
 
 def test_an_applied_edit_does_not_hide_the_next(tmp_path):

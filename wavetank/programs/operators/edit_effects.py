@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
-from itertools import chain, pairwise
+from itertools import pairwise
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import (
     StateEntries,
     object_name,
@@ -19,7 +20,6 @@ from wavetank.manifests.field_values import walk_fields
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import to_canonical_json
-from wavetank.model.kubelet.references import env_references, volume_references
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.spec_edits import create_merge_patch, patched_values
 from wavetank.programs.operators.status import (
@@ -105,24 +105,6 @@ def undoing_edits(
             yield UserOperation(f"undoes the edits of {object_name(old)}", "PATCH", path, body)
 
 
-def configs_newer_than_pods(cluster: OperatorCluster) -> set[str]:
-    """Return the ConfigMaps and Secrets whose data changed after a pod that uses them was made."""
-    entries = cluster.session.plane.store.keys.values()
-    first = {e.metadata.uid: e.data for e in cluster.created if e.kind in ("ConfigMap", "Secret")}
-    changed = {
-        object_name(kv.value): kv.mod_revision
-        for kv in entries
-        if kv.value.metadata.uid in first and kv.value.data != first[kv.value.metadata.uid]
-    }
-    newer = set()
-    for kv in entries:
-        if (pod := kv.value).kind == "Pod" and pod.status.phase == "Running":
-            variables = (env_references(pod, each) for each in pod.spec.containers)
-            names = (each.name for each in chain(volume_references(pod), *variables))
-            newer |= {each for each in names if changed.get(each, 0) > kv.create_revision}
-    return newer
-
-
 # -- Resources on which the operator does not act -------------------------------------------------
 
 
@@ -166,13 +148,21 @@ def is_finished_task(cluster: OperatorCluster, edits: Sequence[UserOperation]) -
 
 def is_task(resource: CustomResource, cluster: OperatorCluster) -> bool:
     """Return whether a resource has had only work that runs once, and what that needs."""
-    uid = resource.metadata.uid
-    owned = [e for e in cluster.created if any(o.uid == uid for o in e.metadata.owner_references)]
-    lasts = [
+    owned = _owned_by(resource, cluster)
+    has_work = any(each.kind in RUN_ONCE_KINDS for each in owned or cluster.created)
+    kinds = {e.kind for e in owned or cluster.children if not isinstance(e, CustomResource)}
+    return has_work and not has_lasting_workload(resource, cluster) and kinds <= _TASK_KINDS
+
+
+def has_lasting_workload(resource: CustomResource, cluster: OperatorCluster) -> bool:
+    """Return whether the operator has created something for a resource that keeps running."""
+    return any(
         each.kind in _LASTING_WORKLOADS
         or (each.kind == "Pod" and each.spec.restart_policy == "Always")
-        for each in owned or cluster.created
-        if each.kind in (*_LASTING_WORKLOADS, "Pod", "Job")
-    ]
-    kinds = {e.kind for e in owned or cluster.children if not isinstance(e, CustomResource)}
-    return bool(lasts) and not any(lasts) and kinds <= _TASK_KINDS
+        for each in _owned_by(resource, cluster) or cluster.created
+    )
+
+
+def _owned_by(resource: CustomResource, cluster: OperatorCluster) -> list[Any]:
+    uid = resource.metadata.uid
+    return [e for e in cluster.created if any(o.uid == uid for o in e.metadata.owner_references)]

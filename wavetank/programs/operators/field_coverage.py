@@ -10,7 +10,7 @@ from attrs import frozen
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.edit_effects import configs_newer_than_pods
+from wavetank.programs.operators.finding_ids import target_of
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
@@ -55,9 +55,13 @@ def untested_fields(
         for operations in scenarios:
             last = operations[-1]
             is_first_edit = sum(each.method == "PATCH" for each in operations) == 1
-            if last.method == "PATCH" and last.path == path and (is_first_edit or not is_generated):
-                why = _why_untested(operations, oracle, untested.get(last, ""))
+            if last.method != "PATCH" or last.path != path:
+                continue
+            why = _why_untested(operations, oracle, untested.get(last, ""))
+            if is_first_edit or not is_generated:
                 edits[last] = why if edits.get(last, NOT_REACHED) == NOT_REACHED else edits[last]
+            elif not why and edits.get(last) == NO_EFFECT:
+                edits[last] = ""  # another edit has given it an effect
         if is_generated and not any(e.words == f"creates {sample}" for e in scenarios[0]):
             continue  # the report lists the whole sample as skipped
         reasons: dict[str, list[str]] = {}
@@ -87,21 +91,32 @@ def _why_untested(operations: Operations, oracle: FinalStateOracle, objection: s
         return objection or why
     if not outcome.cluster.is_compared:
         return "the run could not be compared with a fresh start"
-    if (newer := configs_newer_than_pods(outcome.cluster)) and oracle.has_run(operations[:-1]):
-        before = oracle.fault_free(OperatorPlan(0, operations[:-1])).cluster
-        if names := sorted(newer - configs_newer_than_pods(before)):
-            return (
-                f"the pods that use {format_names(names)} are not restarted; assumed to reload it"
-            )
+    if doubt := oracle.undecided_edit(operations):
+        return doubt.description
     return "" if oracle.has_visible_effect(plan) else NO_EFFECT
 
 
-def untested_field_lines(fields: Sequence[UntestedField], limit: int) -> Iterator[str]:
+def assumed_fields(
+    oracle: FinalStateOracle, scenarios: Sequence[Operations]
+) -> tuple[UntestedField, ...]:
+    """Return the fields whose edits pass only under an assumption, which is the ``reason``."""
+    fields = (
+        UntestedField(target_of(operations[-1]), name, assumption)
+        for operations in scenarios
+        for assumption in oracle.assumptions(operations)
+        for name in operations[-1].edited_fields
+    )
+    return tuple(dict.fromkeys(fields))
+
+
+def untested_field_lines(
+    fields: Sequence[UntestedField], limit: int, title: str = "fields without a checked edit"
+) -> Iterator[str]:
     """Yield a line for each resource and reason, with at most ``limit`` fields."""
     groups: dict[tuple[str, str], list[str]] = {}
     for each in sorted(fields, key=lambda each: each.field.count(".")):
         groups.setdefault((each.resource, each.reason), []).append(each.field)
     if groups:
-        yield "fields without a checked edit:"
+        yield f"{title}:"
     for (resource, reason), names in groups.items():
         yield f"  {format_names(names, limit)} of {resource}: {reason}"

@@ -21,7 +21,7 @@ from wavetank.invariants.statements import Symptom, symptom_of
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
-from wavetank.programs.operators.field_coverage import untested_fields
+from wavetank.programs.operators.field_coverage import assumed_fields, untested_fields
 from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.oracle import FinalStateOracle
@@ -101,7 +101,7 @@ class OperatorHunt:
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])
         self.oracle = self.oracle_type(
-            lambda plan, each: self.run(plan, plan.faults, each), self.config
+            lambda plan, each: self.run(plan, plan.faults, each), self.config, self._run_longer
         )
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
@@ -319,16 +319,21 @@ class OperatorHunt:
             untested_fields=tuple(
                 untested_fields(self.full, self.user, self.oracle, self._order.operations, untested)
             ),
+            assumed_fields=assumed_fields(self.oracle, self._order.operations),
         )
 
     def run_patiently(self, plan: OperatorPlan) -> OperatorRun | None:
         """Run and judge a plan with time for a resync. Return None if either is impossible."""
+        outcome = self._run_longer(plan)
+        return outcome if outcome and self.oracle.judge(plan, outcome) else None
+
+    def _run_longer(self, plan: OperatorPlan) -> OperatorRun | None:
         if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
             return None
         outcome = runner.run(self.config, plan.operations, FaultSchedule(plan.seed, plan.faults))
         self.runs += 1
         self.steps += len(outcome.cluster.session.run.actions)
-        return outcome if self.oracle.judge(plan, outcome) else None
+        return outcome
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from fnmatch import fnmatchcase
-from itertools import dropwhile, islice
+from itertools import dropwhile, islice, product
 from typing import Any
 
 from attrs import define, evolve, field
@@ -25,6 +25,7 @@ from wavetank.invariants.served.fresh_start import (
     without_status,
 )
 from wavetank.invariants.served.operators import VOLUME_KINDS
+from wavetank.invariants.served.pod_configuration import POD_CONFIGURATION_ENTRY
 from wavetank.invariants.served.state_comparison import (
     OPTIONAL_VALUE,
     describe_final_differences,
@@ -35,9 +36,15 @@ from wavetank.invariants.served.state_comparison import (
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT, OperatorCluster
+from wavetank.programs.operators.cluster import (
+    REJECTED_REQUEST_INVARIANT,
+    UP_TO_DATE_INVARIANT,
+    OperatorCluster,
+)
 from wavetank.programs.operators.edit_effects import (
     IgnoredEdits,
+    edited_resources,
+    has_lasting_workload,
     ignored_edits,
     is_finished_task,
     requested_values,
@@ -45,6 +52,7 @@ from wavetank.programs.operators.edit_effects import (
 )
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import WAIT_METHOD
+from wavetank.programs.operators.partial_edits import PartialEdit
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
 from wavetank.programs.operators.simulation import OPERATION_INTERVAL_S
@@ -79,6 +87,8 @@ class _ReferenceRun:
 
     - ``controls``: the runs that show whether an edit is refused or pauses, by their operations.
     - ``unapplied``: the operator's response, if it has neither applied nor ignored the edits.
+    - ``partial``: what does not follow the last edit, if the operator has applied the rest.
+    - ``assumptions``: what a pass assumes about such parts.
     """
 
     outcome: OperatorRun
@@ -86,13 +96,23 @@ class _ReferenceRun:
     wider: Iterator[StateEntries]
     controls: dict[tuple[UserOperation, ...], OperatorCluster] = field(factory=dict)
     unapplied: UnappliedEdit | None = None
+    partial: UnappliedEdit | None = None
+    assumptions: tuple[str, ...] = ()
 
 
 class FinalStateOracle:
-    """Judges the runs of one operator in the cluster ``config``. ``first`` is its first run."""
+    """Judges the runs of one operator in the cluster ``config``. ``first`` is its first run.
 
-    def __init__(self, run: PlanRunner, config: Any) -> None:
-        self._run, self._config = run, config
+    ``run_patiently`` runs a plan with time for a resync, or returns None if that is impossible.
+    """
+
+    def __init__(
+        self,
+        run: PlanRunner,
+        config: Any,
+        run_patiently: Callable[[OperatorPlan], OperatorRun | None] = lambda plan: None,
+    ) -> None:
+        self._run, self._config, self._run_patiently = run, config, run_patiently
         # One more object shifts all later UIDs and resourceVersions.
         padding = ConfigMap(ObjectMeta("wavetank-padding", "kube-system"))
         self._shifted = evolve(config, objects=(*config.objects, padding))
@@ -151,7 +171,11 @@ class FinalStateOracle:
         return [
             f"{object_name(each)} ends with {', '.join(statements)}"
             for each in custom_resources_in(outcome.cluster.session.plane)
-            if (statements := unhealthy_status_signals(each))
+            if (
+                statements := unhealthy_status_signals(
+                    each, may_finish=not has_lasting_workload(each, outcome.cluster)
+                )
+            )
         ]
 
     def judge(self, plan: OperatorPlan, outcome: OperatorRun) -> bool:
@@ -215,21 +239,58 @@ class FinalStateOracle:
                 absent = (n for n, _ in found if not any(fnmatchcase(n, e) for e, _ in expected))
                 expected = [*without_status(expected), *([n, OPTIONAL_VALUE] for n in absent)]
             required = self._required(plan, expected, found)
+            rest = None
             if not any(describe_final_differences(required, found)):
                 cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
-                return ""
+                if complaints or not self._ends_with_accepted_edit(plan):
+                    return ""
+                rest = self._partial_edit(plan, cluster)
+                if rest.doubt is None:
+                    break
             if (wider := next(reference.wider, None)) is None:
                 break
             reference.expected = wider
+        if rest is not None and not rest.missed_values:
+            self._note_partial_edit(plan, rest)
+            return ""
         if unapplied := self._edited_run(plan, outcome).response():
             self._references[plan.operations].unapplied = unapplied
             cluster.why_uncompared = unapplied.description
             return ""
-        starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
-        ignored = ignored_edits(edits, starts, required, found, cluster)
+        if rest is None:
+            starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
+            ignored = ignored_edits(edits, starts, required, found, cluster)
+        else:
+            kinds = [each.custom_kind for each in edited_resources(edits[-1:], cluster)]
+            ignored = dict.fromkeys(product(kinds, edits[-1].edited_fields), ("Pod",))
+            required = [*required, [POD_CONFIGURATION_ENTRY, rest.missed_values]]
         cluster.ignored_fields = tuple(ignored)
         self._ignored.setdefault(plan.operations, {}).update(ignored)
         return to_canonical_json(redact_secrets(required, found))
+
+    def _partial_edit(self, plan: OperatorPlan, cluster: OperatorCluster) -> PartialEdit:
+        *_, before = self._earlier_plans(plan)
+        fresh = self._references[self.fresh_plan(plan).operations]
+        autoscalers = fresh.outcome.cluster.session.plane.stored_objects("HorizontalPodAutoscaler")
+        return PartialEdit(
+            cluster,
+            self.fault_free(before).cluster,
+            fresh.outcome.cluster,
+            without_autoscaled_replicas(fresh.expected, autoscalers),
+            lambda: self._control(evolve(before, seed=plan.seed + 1), *before.operations),
+        )
+
+    def _note_partial_edit(self, plan: OperatorPlan, rest: PartialEdit) -> None:
+        """Record what does not follow an edit, unless a resync brings it up to date."""
+        reference, doubt = self._references[plan.operations], rest.doubt
+        if doubt and not reference.partial and (later := self._run_patiently(plan)):
+            doubt = doubt if self._partial_edit(plan, later.cluster).doubt else None
+        reference.partial, reference.assumptions = doubt, tuple(rest.assumptions())
+
+    def assumptions(self, operations: tuple[UserOperation, ...]) -> tuple[str, ...]:
+        """Return what a pass assumes about the last of these edits. Nothing is run."""
+        reference = self._references.get(operations)
+        return reference.assumptions if reference else ()
 
     def _required(
         self, plan: OperatorPlan, expected: StateEntries, found: StateEntries
@@ -283,8 +344,13 @@ class FinalStateOracle:
         return reference.unapplied if reference else None
 
     def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
-        """Return that response if it may or may not be a bug."""
-        unapplied = self.unapplied_edit(operations)
+        """Return that response, or a part that does not follow the edit, if it may be a bug."""
+        if (reference := self._references.get(operations)) is None:
+            return None
+        selected = reference.outcome.cluster.selected
+        if selected is not None and UP_TO_DATE_INVARIANT not in selected:
+            return None
+        unapplied = reference.unapplied or reference.partial
         return unapplied if unapplied and not unapplied.is_declared else None
 
     def _edited_run(self, plan: OperatorPlan, outcome: OperatorRun) -> EditedRun:
@@ -330,6 +396,10 @@ class FinalStateOracle:
     def _accepted_edits(self, plan: OperatorPlan) -> list[UserOperation]:
         rejected = self.fault_free(plan).cluster.rejected
         return [e for e in plan.operations if e.method == "PATCH" and e not in rejected]
+
+    def _ends_with_accepted_edit(self, plan: OperatorPlan) -> bool:
+        last = [each for each in plan.operations if each.method == "PATCH"][-1:]
+        return _ends_with_edits(plan) and last == self._accepted_edits(plan)[-1:]
 
     def _earlier_plans(self, plan: OperatorPlan) -> Iterator[OperatorPlan]:
         """Yield the fresh start of each spec that an edit has replaced."""

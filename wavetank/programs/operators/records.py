@@ -57,6 +57,9 @@ class RunRecords:
     - ``created``: the same objects as they were created, without Events and Leases.
     - ``changed``: the names of other objects that it has updated.
     - ``statuses``: each version of a custom resource to which it has given a new status.
+    - ``versions``: each object as it has written it, after the time on its clock and the number of
+      user operations so far.
+    - ``creation_handlers``: the ids of those of its kopf handlers that no edit runs.
     - ``writes``: the times of its effective writes, except periodic status updates.
     - ``crash_points``: those writes as faults know them, by request and occurrence.
     - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
@@ -86,6 +89,8 @@ class RunRecords:
         self.created: list[Any] = []
         self.changed: set[str] = set()
         self.statuses: list[CustomResource] = []
+        self.versions: list[tuple[float, int, Any]] = []
+        self.creation_handlers: tuple[str, ...] = ()
         self.conceal = SecretValues(session).conceal
         self.failures = OperatorFailures(clock, self.conceal)
         self.rejected: dict[UserOperation, tuple[int, str]] = {}
@@ -112,6 +117,10 @@ class RunRecords:
         self._operations = self._made_at_start = 0
         self.is_blocked_from_start = False
         self._starts_with_resource = any(isinstance(o, CustomResource) for o in config.objects)
+
+    def operator_clock(self) -> float:
+        """Return the seconds since 1970 as the operator sees them."""
+        return self.session.now
 
     def tell(self, words: str) -> None:
         """Add a timestamped event to the report."""
@@ -146,6 +155,7 @@ class RunRecords:
             is_heartbeat, is_effect, is_progress = False, True, True
             self.created += [event.obj] if event.verb == "created" else []
             self._existed.add(object_name(event.obj))
+            self.versions.append((self.operator_clock(), self._operations, event.obj))
             if event.verb == "deleted" and is_deleting(event.before):
                 is_effect = False
                 if event.before.metadata.finalizers:
@@ -239,6 +249,11 @@ class RunRecords:
         for target in self.abandoned_reads & fault_free.abandoned_reads:
             if ("GET", target) not in fault_free.failures.rejections:
                 self.failures.rejections.pop(("GET", target), None)
+
+    @property
+    def operation_count(self) -> int:
+        """The number of requests that users have sent."""
+        return self._operations
 
     @property
     def recent_writes(self) -> int:

@@ -12,6 +12,7 @@ from itertools import chain, count, islice
 
 from wavetank.core.support.round_robin import interleave
 from wavetank.programs.operators.cluster import OperatorCluster
+from wavetank.programs.operators.follow_up_edits import FollowUpEdits
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
@@ -41,6 +42,8 @@ from wavetank.programs.serve.faults import faults_for_absent_components
 PlanWithFaults = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
 """A plan, and the faults to inject (None: random ones)."""
 
+MAX_EARLY_FOLLOW_UPS = 16
+"""Number of second edits that run before most faults."""
 MAX_SKIPPED_PLANS = 20
 """Number of useless random plans in a row after which no more are drawn."""
 
@@ -172,6 +175,7 @@ class SearchOrder:
         early = chain(
             (run for each in edits for run in self._fault_free(seed, each)),
             self._substitutes(seed, [*main, *edits]),
+            islice(self._follow_ups(seed), MAX_EARLY_FOLLOW_UPS),
         )
         yield from interleave((early, self._untried(self._new_crashes(seed, main))))
         later = interleave(self._with_faults(seed, each) for each in main)
@@ -179,7 +183,12 @@ class SearchOrder:
         rest = chain(
             (run for each in others for run in self._fault_free(seed, each)),
             self._substitutes(seed, others),
-            interleave(self._with_faults(seed, each) for each in minor),
+            interleave(
+                (
+                    self._follow_ups(seed),
+                    interleave(self._with_faults(seed, each) for each in minor),
+                )
+            ),
         )
         yield from interleave((later, faults, rest, later, self._random(seed)))
 
@@ -248,6 +257,18 @@ class SearchOrder:
                 self.scenarios.append(other)
                 pending.append(other)
                 yield from self._fault_free(seed, other)
+
+    def _follow_ups(self, seed: int) -> Iterator[PlanWithFaults]:
+        """Yield second edits after the single edits that have run so far."""
+        if not isinstance(self._user, GeneratedUser):
+            return
+        follow_ups = FollowUpEdits(self._user, self._oracle, seed)
+        singles = [each for each in self.scenarios if each.base == self.scenarios[0].operations]
+        same_field = (each for one in singles for each in follow_ups.of_same_field(one))
+        for scenario in interleave((same_field, follow_ups.of_other_fields(singles))):
+            if scenario.operations not in self.operations:
+                self.scenarios.append(scenario)
+            yield from self._fault_free(seed, scenario)
 
     def _urgent(self, plan: OperatorPlan) -> list[InjectedFault]:
         faults = self.single_faults.get(plan.operations, [])[:2]

@@ -94,7 +94,8 @@ def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdi
     return list(islice(SpecFields(resource, objects).edits(), MAX_EDITS))
 
 
-def _format_path(path: FieldPath) -> str:
+def format_path(path: FieldPath) -> str:
+    """Return the path of a field as text: ``spec.env[0].value``."""
     return "".join(f"[{each}]" if isinstance(each, int) else f".{each}" for each in path)[1:]
 
 
@@ -130,7 +131,7 @@ class SpecFields:
         counts = [path for path, (value, _) in self._fields.items() if _is_count(value)]
         scale = (schema.scale or {}).get("specReplicasPath", "") if schema else ""
         # Of several counts, one may be bounded by another.
-        self._free_counts = [p for p in counts if len(counts) == 1 or _format_path(p) == scale[1:]]
+        self._free_counts = [p for p in counts if len(counts) == 1 or format_path(p) == scale[1:]]
 
     def _add_fields(self, value: Any, node: SchemaNode, path: FieldPath) -> None:
         self._fields[path] = value, node
@@ -144,7 +145,7 @@ class SpecFields:
     def obstacles(self) -> dict[str, str]:
         """Return each field that holds values, with why the schema rules out its edits, or ""."""
         return {
-            _format_path(path): self._obstacle(path)
+            format_path(path): self._obstacle(path)
             for path, (value, node) in self._fields.items()
             if path != ("spec",) and not _is_record(value, node)
         }
@@ -236,7 +237,7 @@ class SpecFields:
         resource = evolve(self._resource, spec=freeze(new["spec"]), rest=freeze(rest))
         if new == old or validate_custom_resource(resource, self._resource, self._options):
             return None
-        field, is_set = _format_path(path), value is not ABSENT and other is not None
+        field, is_set = format_path(path), value is not ABSENT and other is not None
         is_switch = isinstance(other, bool)
         is_scaling = path in self._free_counts and (other != 0 or "minimum" in node)
         is_known = is_set and (is_switch or "enum" in node or is_scaling)

@@ -72,10 +72,14 @@ def classify_status_signals(resource: CustomResource) -> Iterator[tuple[str, boo
             yield f"{key}={str(value).lower()}", bool(value)
 
 
-def unhealthy_status_signals(resource: CustomResource) -> list[str]:
-    """Return the statements that a resource does not work, unless it is not meant to run."""
+def unhealthy_status_signals(resource: CustomResource, *, may_finish: bool = True) -> list[str]:
+    """Return the statements that a resource does not work, unless it is not meant to run.
+
+    A report of completion excuses them only for a resource that ``may_finish``.
+    """
     spec = _as_dict(resource.spec)
-    if is_paused_or_finished(resource) or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
+    is_at_rest = is_paused_or_finished(resource) if may_finish else is_paused(resource)
+    if is_at_rest or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
         return []
     statements = dict(classify_status_signals(resource))
     if set(statements.values()) == {None}:  # beside Available=True, Progressing=True is normal

@@ -46,6 +46,7 @@ class OperatorHuntCoverage:
     - ``notes``: the outcome of an upgrade or a failover.
     - ``pending_pods``: the pods that never started, each with the reason if there is one.
     - ``untested_fields``: the fields of the samples of which no edit was checked, and why.
+    - ``assumed_fields``: those whose edits pass only under an assumption, and that assumption.
     """
 
     created: tuple[str, ...] = ()
@@ -61,6 +62,7 @@ class OperatorHuntCoverage:
     notes: tuple[str, ...] = ()
     pending_pods: tuple[str, ...] = ()
     untested_fields: tuple[UntestedField, ...] = field(default=(), kw_only=True)
+    assumed_fields: tuple[UntestedField, ...] = field(default=(), kw_only=True)
 
     @classmethod
     def of(cls, cluster: OperatorCluster) -> OperatorHuntCoverage:
@@ -96,3 +98,4 @@ class OperatorHuntCoverage:
         )
         yield from (f"not tested: {each}" for each in self.untested[:MAX_LISTED])
         yield from untested_field_lines(self.untested_fields, MAX_LISTED)
+        yield from untested_field_lines(self.assumed_fields, MAX_LISTED, "assumed after an edit")

@@ -2,7 +2,7 @@
 
 Behaviour alone decides that an edit is ignored. It cannot prove the opposite: an update that is
 stuck behaves like a refusal, and ``if not enabled: return`` like a pause. Such an edit leaves the
-hunt undecided, unless the resource also declares the intent by an API convention.
+hunt undecided, whatever its field is called. Only a refusal whose reason code says so may pass.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, has_pause_setting
+from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.edit_effects import (
     creates_nothing,
@@ -23,7 +23,7 @@ from wavetank.programs.operators.edit_effects import (
     undoing_edits,
 )
 from wavetank.programs.operators.spec_edits import patched_values
-from wavetank.programs.operators.status import reports_completion, reports_progress
+from wavetank.programs.operators.status import reports_progress
 from wavetank.programs.operators.status_statements import (
     Statements,
     StatusReader,
@@ -44,15 +44,15 @@ _CREATES_NOTHING = "in a fresh start with this value, the operator creates nothi
 
 @frozen
 class UnappliedEdit:
-    """How an operator has responded to an edit that its objects do not reflect.
+    """How an operator has responded to an edit that its objects do not, or not all, reflect.
 
-    - ``kind``: the last part of the id, which is ``refused``, ``paused`` or ``task``.
+    - ``kind``: the last part of the id, such as ``refused``, ``paused`` or ``task``.
     - ``is_declared``: whether the intent is clear, so that the hunt may pass.
     """
 
     kind: str
     description: str
-    is_declared: bool
+    is_declared: bool = False
 
 
 @frozen
@@ -129,7 +129,6 @@ class EditedRun:
         return UnappliedEdit(
             "paused",
             "the operator stops reconciling, and leaves objects that a fresh start does not create",
-            has_pause_setting(self._edited_values),
         )
 
     @property
@@ -154,9 +153,7 @@ class EditedRun:
         tasks = [e for e in edited_resources(self.edits, self.fresh) if is_task(e, self.fresh)]
         if not tasks or all(_started(each) > _started(self.cluster) for each in self._probes()):
             return None
-        description = "the operator leaves work that runs only once as it is"
-        resources = edited_resources(self.edits, self.cluster)
-        return UnappliedEdit("task", description, all(map(reports_completion, resources)))
+        return UnappliedEdit("task", "the operator leaves work that runs only once as it is")
 
 
 def _started(cluster: OperatorCluster) -> int:

@@ -227,6 +227,10 @@ class GeneratedUser:
         """Return an edit of the same field with another guessed value, if there is one."""
         return next((r.substitutes[edit] for r in self._resources if edit in r.substitutes), None)
 
+    def revert(self, edit: UserOperation) -> UserOperation | None:
+        """Return the edit that undoes one of a count, a switch or a field that was unset."""
+        return next((r.reverts[edit] for r in self._resources if edit in r.reverts), None)
+
     def lifecycle(self) -> Operations:
         """Return operations that create, edit, delete and recreate each custom resource."""
         lives = ((r.create, *r.edits[:1], r.delete, r.create) for r in self._resources)
@@ -331,7 +335,8 @@ def _operations_for_resource(resource: CustomResource, config: KubeConfig) -> _O
         )
 
     edits = spec_edits(resource, config.objects)
-    reverts = {operation(each): operation(each.revert) for each in edits if each.revert}
+    values = (each for edit in edits for each in (edit, *edit.substitutes))
+    reverts = {operation(each): operation(each.revert) for each in values if each.revert}
     chains = (map(operation, (each, *each.substitutes)) for each in edits if each.substitutes)
     substitutes = dict(pair for each in chains for pair in pairwise(each))
     create = _create_operation(resource, config)

@@ -238,6 +238,10 @@ class SimulatedTimeSimulation(ProcessSimulation):
         self._child_wait += _LONGEST_POLL_S
         return True
 
+    def operator_clock(self) -> float:
+        """Return the cluster's time, which the operator's clock follows."""
+        return self.session.now
+
     def _operator_time(self) -> float:
         return self.agenda.now
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from math import inf
 from pathlib import Path
-from time import monotonic, thread_time
+from time import monotonic, thread_time, time
 from typing import Any
 
 from attrs import evolve, frozen
@@ -149,6 +149,10 @@ class ProcessSimulation(OperatorSimulation):
         self.failures.read_log = self.process.log_from
         self._began = self._operator_time()
         self.failures.clock = monotonic  # the operator backs off in real time
+
+    def operator_clock(self) -> float:
+        """Return the real time, which is not the cluster's."""
+        return time()
 
     def tell(self, words: str) -> None:
         """Add an event to the report, on the operator's clock: the cluster's may skip ahead."""

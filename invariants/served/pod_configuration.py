@@ -1,0 +1,143 @@
+"""The values of ConfigMaps and Secrets with which pods have started, and which have changed since.
+
+A container reads its environment and its ``subPath`` mounts once, when it starts
+(``makeEnvironmentVariables`` in pkg/kubelet/kubelet_pods.go, and pkg/volume/util/subpath). An
+init container reads its volumes once too. Only a new pod gets a later value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.served.final_state import object_name
+from wavetank.invariants.statements import Symptom, attach_symptom
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.references import env_references, volume_references
+
+POD_CONFIGURATION_ENTRY = "configuration of pods"
+"""The entry of an expectation that lists the ``[object, key]`` whose value all pods must have."""
+
+StartData = FrozenMap[tuple[str, str], FrozenMap[str, str]]
+"""The data of a ConfigMap or Secret, by the UID of a pod and the name of that object."""
+
+
+class OutdatedValue(NamedTuple):
+    """A ``key`` of a ConfigMap or Secret, the ``source``, that has changed since a ``pod`` started.
+
+    ``usage`` says how the pod has read it for good, or is "" if its file is refreshed.
+    """
+
+    pod: Pod
+    source: str
+    key: str
+    usage: str
+
+    @property
+    def description(self) -> str:
+        """The problem in one sentence, without any value."""
+        return (
+            f"{object_name(self.pod)} was not restarted, so it still has the former {self.key} of "
+            f"{self.source} ({self.usage})"
+        )
+
+
+def configuration_data(obj: Any) -> FrozenMap[str, str]:
+    """Return the text and binary entries of a ConfigMap or Secret, or none if there is none."""
+    return FrozenMap({**obj.data, **(obj.rest.get("binaryData") or {})} if obj else {})
+
+
+def _lasting_pods(plane: ControlPlane) -> Iterator[Pod]:
+    for pod in plane.stored_objects("Pod"):
+        is_running = pod.status.phase == "Running" and not is_deleting(pod)
+        if is_running and pod.spec.restart_policy == "Always":
+            yield pod
+
+
+def _no_data(plane: ControlPlane) -> StartData:
+    return FrozenMap()
+
+
+@ghost("served", start=_no_data, sees=(ApiEvent,), of=("ConfigMap", "Secret"))
+def configuration_at_pod_start(
+    started: StartData, before: ControlPlane, event: ApiEvent, after: ControlPlane
+) -> StartData:
+    """The data that each running pod has started with, for the objects that the operator writes."""
+    if event.by != OPERATOR_CLIENT_NAME:
+        return started
+    name, data = object_name(event.obj), configuration_data(event.before)
+    for pod in _lasting_pods(after):
+        if (pod.metadata.uid, name) not in started and name in _sources(pod):
+            started = started.set((pod.metadata.uid, name), data)
+    return started
+
+
+def _sources(pod: Pod) -> set[str]:
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    variables = (each for one in containers for each in env_references(pod, one))
+    return {each.name for each in (*variables, *volume_references(pod))}
+
+
+def outdated_values(plane: ControlPlane, started: StartData) -> Iterator[OutdatedValue]:
+    """Yield the changed values that running pods use."""
+    pods: dict[str, Pod] = {each.metadata.uid: each for each in _lasting_pods(plane)}
+    for (uid, source), old in started.items():
+        kind, _, name = source.partition(" ")
+        new = configuration_data(plane.stored_object(kind, name))
+        for key in sorted({*old, *new}) if uid in pods else ():
+            if old.get(key) != new.get(key) and (usages := [*_usages(pods[uid], source, key)]):
+                yield OutdatedValue(pods[uid], source, key, max(usages))
+
+
+def _usages(pod: Pod, source: str, key: str) -> Iterator[str]:
+    """Yield each way in which a pod reads a key, as :class:`OutdatedValue` has it."""
+    mounts = []
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        for each in env_references(pod, container):
+            if each.name == source and key in (each.entries or (key,)):
+                yield "an environment variable"
+        is_init = container in pod.spec.init_containers and container.restart_policy != "Always"
+        mounts += [(is_init, each) for each in container.rest.get("volumeMounts") or ()]
+    readers = set()
+    for is_init, mount in mounts:
+        sub_path = mount.get("subPath")
+        for path in _paths_in_volume(pod, mount.get("name"), source, key):
+            if not sub_path or f"{path}/".startswith(f"{sub_path}/"):
+                readers.add(
+                    "read by an init container" if is_init else "a subPath mount" * bool(sub_path)
+                )
+    # A file that is also refreshed somewhere may be reloaded from there.
+    yield from {""} & readers or readers
+
+
+def _paths_in_volume(pod: Pod, volume_name: str, source: str, key: str) -> Iterator[str]:
+    kind, _, name = source.partition(" ")
+    name, field = name.partition("/")[2], "secret" if kind == "Secret" else "configMap"
+    for volume in pod.spec.rest.get("volumes") or ():
+        parts = (volume, *((volume.get("projected") or {}).get("sources") or ()))
+        for part in parts if volume.get("name") == volume_name else ():
+            reference: Mapping[str, Any] = part.get(field) or {}
+            if name in (reference.get("name"), reference.get("secretName")):
+                items = reference.get("items") or ({"key": key, "path": key},)
+                yield from (each.get("path", "") for each in items if each.get("key") == key)
+
+
+def describe_outdated_pods(
+    plane: ControlPlane, started: StartData, required: Collection[Sequence[str]]
+) -> Iterator[str]:
+    """Yield a sentence for each ``required`` value that some pod can never get."""
+    first: dict[tuple[str, str], OutdatedValue] = {}
+    for each in outdated_values(plane, started):
+        if each.usage and [each.source, each.key] in required:
+            first.setdefault((each.source, each.key), each)
+    for each in first.values():
+        yield attach_symptom(
+            f"{each.description}; put a hash of the data in an annotation of the pod template",
+            Symptom("outdated", "Pod"),
+        )

@@ -1,0 +1,248 @@
+"""An edit that reaches only some of what it changes in a fresh start does not simply pass."""
+
+import json
+from textwrap import dedent
+
+import pytest
+
+from tests.docs.output import assert_documented
+from tests.programs.operators.support import CASES, case_config, find_scenario
+from tests.programs.operators.test_accepted_findings import hunt as hunt
+from tests.programs.operators.test_unapplied_edits import (
+    STATUS_HASH,
+    reconcile_body,
+    site_hunt,
+    verdict,
+)
+from wavetank.core.traces.replay import replay
+from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
+from wavetank.programs.operators.hunt import OperatorHunt
+from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.screening import first_run_doubts
+from wavetank.search.hunts.budget import Budget
+
+pytestmark = pytest.mark.slow
+
+PODS = """
+data = {"level": spec["level"], "other": "x"}
+ensure(site, "/api/v1", "configmaps", data=data)
+wanted, reference = workload(), {"name": "home"}
+pod, meta = wanted["template"]["spec"], child(site)["metadata"]
+container = pod["containers"][0]
+del container["envFrom"]
+pod["volumes"] = [{"name": "v", "configMap": reference}]
+mount = {"name": "v", "mountPath": "/etc/a"}
+%s
+ensure(site, "/apis/apps/v1", "deployments", spec=wanted, metadata=meta)
+"""
+ALL_KEYS = "container['envFrom'] = [{'configMapRef': reference}]"
+ONE_KEY = (
+    "container['env'] = [{'name': 'A', 'valueFrom': {'configMapKeyRef': dict(reference, key=%r)}}]"
+)
+MOUNT = "container['volumeMounts'] = [dict(mount, subPath=%r)]"
+INIT = "pod['initContainers'] = [dict(name='i', image='i:1', volumeMounts=[mount])]"
+RELOADER = ALL_KEYS + "; meta['annotations'] = {%r: %r}"
+STALE_POD = "edit:spec.level/stale-Pod"
+
+
+def pod_hunt(folder, usage):
+    return site_hunt(folder, PODS % usage, "*", level="a1")
+
+
+def assumptions(hunt):
+    return [each.reason for each in hunt.go(Budget(seconds=0), 0).coverage.assumed_fields]
+
+
+@pytest.mark.parametrize(
+    ("usage", "expected"),
+    [
+        (ALL_KEYS, STALE_POD),
+        (ONE_KEY % "level", STALE_POD),
+        (ONE_KEY % "other", "held"),
+        (MOUNT % "level", STALE_POD),
+        (MOUNT % "other", "held"),
+        (MOUNT % "a" + "; reference['items'] = [dict(key='level', path='a/b')]", STALE_POD),
+        (INIT, STALE_POD),
+        (INIT + "; pod['initContainers'][0]['restartPolicy'] = 'Always'", "held"),
+        (ALL_KEYS + "; wanted['template']['metadata']['annotations'] = data", "held"),
+        (RELOADER % ("configmap.reloader.stakater.com/reload", "a, home"), "held"),
+        (RELOADER % ("secret.reloader.stakater.com/auto", "true"), STALE_POD),
+        (RELOADER % ("reloader.stakater.com/auto", "false"), STALE_POD),
+    ],
+)
+def test_pods_that_cannot_reload_a_value_must_be_restarted(tmp_path, usage, expected):
+    assert verdict(pod_hunt(tmp_path, usage), "level") == expected
+
+
+def test_the_trace_of_an_unrestarted_pod_replays(tmp_path):
+    hunt = pod_hunt(tmp_path, ALL_KEYS)
+    cluster = hunt.judged(find_scenario(hunt, "level"), ()).cluster
+    trace = cluster.trace(UP_TO_DATE_INVARIANT)
+    assert_documented("\n".join(trace.evidence))
+    assert [each.evidence for each in replay(trace).findings] == [trace.evidence]
+
+
+def test_a_pass_says_which_configuration_pods_must_reload(tmp_path):
+    hunt = pod_hunt(tmp_path, MOUNT % "")
+    assert verdict(hunt, "level") == "held"
+    assert_documented("\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines()))
+
+
+@pytest.mark.parametrize(
+    ("usage", "expected"),
+    [
+        (
+            RELOADER % ("reloader.stakater.com/auto", "true"),
+            ["Reloader restarts the pods that use ConfigMap default/home"],
+        ),
+        (MOUNT % "" + "; wanted['template']['metadata']['annotations'] = data", []),
+    ],
+)
+def test_a_pass_says_who_restarts_the_pods(tmp_path, usage, expected):
+    hunt = pod_hunt(tmp_path, usage)
+    assert (verdict(hunt, "level"), assumptions(hunt)) == ("held", expected)
+
+
+def test_a_value_may_be_meant_only_for_new_replicas(tmp_path):
+    source = """
+    apply()
+    ensure(site, "/apis/apps/v1", "deployments", spec=dict(workload(), replicas=spec["size"]))
+    """
+    assert verdict(site_hunt(tmp_path, source, "*"), "size") == "edit:spec.size/restart"
+
+
+@pytest.mark.parametrize(
+    ("strategy", "expected"), [("OnDelete", "edit:spec.level/restart"), ("RollingUpdate", "held")]
+)
+def test_pods_that_keep_an_old_template_are_undecided(tmp_path, strategy, expected):
+    source = f"""
+    apply()
+    wanted = dict(workload({{"level": spec["level"]}}), updateStrategy={{"type": {strategy!r}}})
+    ensure(site, "/apis/apps/v1", "statefulsets", spec=wanted)
+    """
+    assert verdict(site_hunt(tmp_path, source, "*", level="a1"), "level") == expected
+
+
+URL = "report(url=f'http://host{spec[\"size\"]}')"
+REPLICATED = "conditions=[dict(type='Replicated', status=str(spec['size'] > 1))]"
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        (f"apply(); old or {URL}", "edit:spec.size/status"),
+        (f"apply(); {URL}", "held"),
+        (f"apply(); old or report({REPLICATED})", "edit:spec.size/status"),
+        ("apply(); spec['size'] == 1 and report(standalone=True)", "edit:spec.size/status"),
+        ("import secrets; apply(); old or report(token=secrets.token_hex(spec['size']))", "held"),
+        ("apply(); report(last='updated' if old else 'created')", "held"),
+    ],
+)
+def test_a_stale_status_beside_an_applied_edit_is_undecided(tmp_path, source, expected):
+    assert verdict(site_hunt(tmp_path, source), "size") == expected
+
+
+def test_a_derived_status_value_is_not_excused_by_an_updated_one(tmp_path):
+    source = STATUS_HASH + "old or report(limit=60 * spec['days'])"
+    assert verdict(site_hunt(tmp_path, source, days=30), "days") == "edit:spec.days/status"
+
+
+def python_hunt(folder, source):
+    path = folder / "sites.py"
+    path.write_text(f"import sys\nsys.path.insert(0, {str(CASES)!r})\n{dedent(source)}")
+    return OperatorHunt(OperatorProgram(str(path)), case_config())
+
+
+def test_a_status_that_a_resync_refreshes_is_not_stale(tmp_path):
+    source = """
+    import time
+    from tiny import SITES, ensure, path_of, request
+
+    def main():
+        for turn in range(10_000):
+            for site in request("GET", SITES)["items"]:
+                ensure(site, "/api/v1", "configmaps", data={"size": str(site["spec"]["size"])})
+                if "status" not in site or turn % 30 == 0:
+                    request("PATCH", path_of(site) + "/status", {"status": site["spec"]})
+            time.sleep(30)
+    """
+    assert verdict(python_hunt(tmp_path, source), "size") == "held"
+
+
+@pytest.mark.parametrize(
+    ("key", "expected"), [("created", "held"), ("summary", "edit:spec.size/status")]
+)
+def test_the_result_of_a_kopf_creation_handler_is_a_record(tmp_path, key, expected):
+    pytest.importorskip("kopf")
+    source = f"""
+    import kopf
+    from tiny import ensure
+
+    @kopf.on.update("sites")
+    def apply(body, spec, **_):
+        ensure(body, "/api/v1", "configmaps", data={{"size": str(spec["size"])}})
+
+    @kopf.on.create("sites")
+    def created(body, spec, patch, **_):
+        apply(body, spec)
+        patch.status[{key!r}] = {{"size": spec["size"]}}
+    """
+    assert verdict(python_hunt(tmp_path, source), "size") == expected
+
+
+EXPIRY = """
+import random, time
+apply()
+status, due = site.get("status", {}), int(time.time() + %s)
+text = time.strftime("%%Y-%%m-%%dT%%H:%%M:%%SZ", time.gmtime(due))
+if %s:
+    report(due=%s, observedGeneration=site["metadata"]["generation"])
+"""
+ONCE, EACH_EDIT = "not status", "status.get('observedGeneration') != site['metadata']['generation']"
+
+
+@pytest.mark.parametrize(
+    ("lead", "when", "form", "expected"),
+    [
+        ("spec['ttl']", ONCE, "text", "edit:spec.ttl/time"),
+        ("spec['ttl']", ONCE, "due", "edit:spec.ttl/time"),
+        ("spec['ttl']", EACH_EDIT, "text", "held"),
+        ("-spec['ttl']", ONCE, "text", "held"),
+        ("3600", ONCE, "text", "held"),
+        ("3600 + sum(random.choices(range(9), k=spec['ttl']))", ONCE, "text", "held"),
+    ],
+)
+def test_a_future_time_that_misses_an_edit_is_undecided(tmp_path, lead, when, form, expected):
+    assert verdict(site_hunt(tmp_path, EXPIRY % (lead, when, form), ttl=600), "ttl") == expected
+
+
+def test_a_job_that_only_a_fresh_start_has_is_undecided(tmp_path):
+    source = "apply(); expose(); old or spec['size'] == 1 or start_job()"
+    assert verdict(site_hunt(tmp_path, source, image="a:1"), "size") == "edit:spec.size/missing-Job"
+
+
+@pytest.mark.parametrize("name", ["'home'", "f'size-{spec[\"size\"]}'"])
+def test_a_pass_says_which_jobs_do_not_run_again(tmp_path, name):
+    hunt = site_hunt(tmp_path, f"apply(); expose(); old or start_job({name})", image="a:1")
+    assert verdict(hunt, "size") == "held"
+    (assumption,) = assumptions(hunt)
+    assert assumption.startswith("the immutable parts of Job default/")
+
+
+def test_a_report_of_completion_does_not_excuse_an_unready_workload(tmp_path):
+    source = "apply(); ensure(site, '/apis/apps/v1', 'deployments', spec=workload())\n"
+    hunt = site_hunt(tmp_path, source + "ready(False, 'Down'); report(done=True)")
+    outcome = hunt.judged(find_scenario(hunt, "creates"), ())
+    assert first_run_doubts(hunt.oracle, outcome) == [
+        "Site default/home ends with Ready=False (Down)"
+    ]
+
+
+def test_a_stale_status_keeps_the_hunt_undecided_until_it_is_accepted(hunt):
+    body = reconcile_body(f"apply(); 'status' in site or {URL}")
+    code, printed = hunt(body, "--steps", "1", output="text")
+    assert code == 3
+    assert_documented(printed)
+    assert hunt(body, "--steps", "1", "--write-accepted")[0] == 0
+    code, report = hunt(body, "--steps", "1")
+    assert code == 0 and "edit:spec.size/status" in json.dumps(report["accepted"])
