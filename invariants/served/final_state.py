@@ -288,10 +288,15 @@ def without_volatile_status(data: Any, now: int) -> Any:
     kept = {
         key: without_volatile_status(value, now)
         for key, value in data.items()
-        if not (_HISTORY_FIELD.search(key) or _is_timestamp(value, now))
+        if not (is_history_field(key) or _is_timestamp(value, now))
         and not (is_condition and key == "message")
     }
     return {key: value for key, value in kept.items() if value not in (None, "", [], {})}
+
+
+def is_history_field(key: str) -> bool:
+    """Return whether a status field's name says that it records how a state was reached."""
+    return _HISTORY_FIELD.search(key) is not None
 
 
 def _is_timestamp(value: Any, now: int) -> bool:

@@ -2,7 +2,8 @@
 
 An operator is level-triggered, so both should end alike. But some values depend on history by
 design, such as a generation in a label. A difference therefore counts only if the value is still
-the one that an earlier spec asked for. The exemptions of model controllers apply too.
+the one that an earlier spec asked for, or lacks the one that an edit asks for. The exemptions of
+model controllers apply too.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ def fresh_start_expectation(
     ]
     for (_, wanted), (name, content) in pairs:
         stale = _mask_all_but_stale_parts(
-            _mask_immutable_fields(name, wanted, requested), versions_of(name), content
+            _mask_immutable_fields(name, wanted, requested), versions_of(name), content, requested
         )
         if not count_differences(stale, content) or content.get("immutable"):
             stale = ANY_VALUE
@@ -137,20 +138,28 @@ def unexempted_expectation(
 
 def _values_in_status(entries: StateEntries, values: Collection[Any]) -> set[str]:
     """Return those of the strings and numbers that some status contains as whole words."""
-    text = str([content.get("status") for _, content in entries if isinstance(content, dict)])
+    return values_shown([e.get("status") for _, e in entries if isinstance(e, dict)], values)
+
+
+def values_shown(content: Any, values: Collection[Any]) -> set[str]:
+    """Return those of the strings and numbers that some part of JSON data has as whole words."""
+    if isinstance(content, dict | list):
+        parts = (*content, *content.values()) if isinstance(content, dict) else content
+        return {each for part in parts for each in values_shown(part, values)}
     words = {str(each) for each in values if type(each) in (str, int, float)} - {""}
-    return {each for each in words if re.search(rf"(?<!\w){re.escape(each)}(?!\w)", text)}
+    return {
+        e for e in words if re.search(rf"(?<!\w)(?<!\d\.){re.escape(e)}(?!\w|\.\d)", str(content))
+    }
 
 
 def _shows_in_an_object(fresh: StateEntries, before: StateEntries, found: StateEntries) -> bool:
     """Return whether some change that an edit makes in a fresh start has been applied.
 
-    An annotation may just be a hash of the spec, so it counts only for other annotations.
+    An annotation or a label may just be a hash of the spec, so it counts only for others.
     """
     effects, stale = differing_places(fresh, before), differing_places(fresh, found)
-    is_about_annotations = all("annotations" in path for _, path in effects)
-    applied = (path for _, path in effects - stale)
-    return any(is_about_annotations or not path.startswith("annotations") for path in applied)
+    metadata = {each for each in effects if re.search(r"(^|\.)(annotations|labels)\b", each[1])}
+    return bool((effects - metadata or effects) - stale)
 
 
 def without_autoscaled_replicas(entries: StateEntries, autoscalers: Iterable[Any]) -> StateEntries:
@@ -225,6 +234,14 @@ def _mask_details(details: dict[str, Any], requested: Collection[Any]) -> dict[s
     }
 
 
+def mutable_part(name: str, content: Any) -> Any:
+    """Return an expectation of those parts of an object, without its status, that can change."""
+    is_retained = name == MOCK_STATE_ENTRY or kind_of_entry(name) in RETAINED_KINDS
+    if is_retained or not isinstance(content, dict) or content.get("immutable"):
+        return OPTIONAL_VALUE
+    return {**_mask_immutable_fields(name, content, ()), "status": OPTIONAL_VALUE}
+
+
 def _mask_immutable_fields(name: str, content: Any, requested: Collection[Any]) -> Any:
     """Return an object's content with placeholders for what may stay as it was created."""
     if not isinstance(content, dict):
@@ -244,11 +261,17 @@ def _mask_immutable_fields(name: str, content: Any, requested: Collection[Any]) 
 
 
 def _mask_all_but_stale_parts(
-    wanted: Any, earlier: Sequence[Any], found: Any, *, is_status: bool = False
+    wanted: Any,
+    earlier: Sequence[Any],
+    found: Any,
+    requested: Collection[Any] = (),
+    *,
+    is_status: bool = False,
 ) -> Any:
     """Return ``wanted``, with a placeholder for each difference that is not a stale value.
 
-    A value in ``found`` is stale if one of the ``earlier`` versions has it too.
+    A value in ``found`` is stale if one of the ``earlier`` versions has it too, or if it lacks a
+    ``requested`` value that only ``wanted`` shows.
     """
     if not count_differences(wanted, found):
         return wanted
@@ -261,6 +284,7 @@ def _mask_all_but_stale_parts(
                 wanted.get(key),
                 [each.get(key) for each in maps],
                 found.get(key),
+                requested,
                 is_status=key == "status",
             )
             for key in {**wanted, **found}
@@ -269,7 +293,8 @@ def _mask_all_but_stale_parts(
         items = [item for each in earlier if isinstance(each, list) for item in each]
         pairs, _, surplus = pair_by_distance(wanted, found, count_differences)
         if len(wanted) == len(found):
-            return [_mask_all_but_stale_parts(one, items, other) for one, other in pairs]
+            return [_mask_all_but_stale_parts(one, items, other, requested) for one, other in pairs]
         if any(each in items for each in surplus):
             return wanted
-    return wanted if found in earlier else OPTIONAL_VALUE
+    lacks_value = values_shown(wanted, requested) - values_shown([found, *earlier], requested)
+    return wanted if found in earlier or (earlier and lacks_value) else OPTIONAL_VALUE

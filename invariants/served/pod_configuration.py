@@ -8,6 +8,7 @@ init container reads its volumes once too. Only a new pod gets a later value.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from enum import Enum
 from typing import Any, NamedTuple
 
 from wavetank.invariants.ghosts import ghost
@@ -25,26 +26,32 @@ POD_CONFIGURATION_ENTRY = "configuration of pods"
 """The entry of an expectation that lists the ``[object, key]`` whose value all pods must have."""
 
 StartData = FrozenMap[tuple[str, str], FrozenMap[str, str]]
-"""The data of a ConfigMap or Secret, by the UID of a pod and the name of that object."""
+"""The data of a ConfigMap or Secret, by a pod and the name of that object."""
+
+
+class Usage(Enum):
+    """How a pod reads a value."""
+
+    VARIABLE = "an environment variable"
+    SUB_PATH = "a subPath mount"
+    INIT_FILE = "read by an init container"
+    REFRESHED_FILE = "a mounted file"
 
 
 class OutdatedValue(NamedTuple):
-    """A ``key`` of a ConfigMap or Secret, the ``source``, that has changed since a ``pod`` started.
-
-    ``usage`` says how the pod has read it for good, or is "" if its file is refreshed.
-    """
+    """A ``key`` of a ConfigMap or Secret, the ``source``, that has changed since a pod started."""
 
     pod: Pod
     source: str
     key: str
-    usage: str
+    usage: Usage
 
     @property
     def description(self) -> str:
         """The problem in one sentence, without any value."""
         return (
             f"{object_name(self.pod)} was not restarted, so it still has the former {self.key} of "
-            f"{self.source} ({self.usage})"
+            f"{self.source} ({self.usage.value})"
         )
 
 
@@ -73,12 +80,18 @@ def configuration_at_pod_start(
         return started
     name, data = object_name(event.obj), configuration_data(event.before)
     for pod in _lasting_pods(after):
-        if (pod.metadata.uid, name) not in started and name in _sources(pod):
-            started = started.set((pod.metadata.uid, name), data)
+        if (_incarnation(pod), name) not in started and name in configuration_sources(pod):
+            started = started.set((_incarnation(pod), name), data)
     return started
 
 
-def _sources(pod: Pod) -> set[str]:
+def _incarnation(pod: Pod) -> str:
+    """Return the UID and the images, because the kubelet restarts a container for a new image."""
+    return " ".join((pod.metadata.uid, *(each.image for each in pod.spec.containers)))
+
+
+def configuration_sources(pod: Pod) -> set[str]:
+    """Return the names of the ConfigMaps and Secrets that a pod uses."""
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     variables = (each for one in containers for each in env_references(pod, one))
     return {each.name for each in (*variables, *volume_references(pod))}
@@ -86,34 +99,30 @@ def _sources(pod: Pod) -> set[str]:
 
 def outdated_values(plane: ControlPlane, started: StartData) -> Iterator[OutdatedValue]:
     """Yield the changed values that running pods use."""
-    pods: dict[str, Pod] = {each.metadata.uid: each for each in _lasting_pods(plane)}
-    for (uid, source), old in started.items():
+    pods = {_incarnation(each): each for each in _lasting_pods(plane)}
+    for (pod, source), old in started.items():
         kind, _, name = source.partition(" ")
         new = configuration_data(plane.stored_object(kind, name))
-        for key in sorted({*old, *new}) if uid in pods else ():
-            if old.get(key) != new.get(key) and (usages := [*_usages(pods[uid], source, key)]):
-                yield OutdatedValue(pods[uid], source, key, max(usages))
+        for key in sorted({*old, *new}) if pod in pods else ():
+            if old.get(key) != new.get(key) and (usage := _usage(pods[pod], source, key)):
+                yield OutdatedValue(pods[pod], source, key, usage)
 
 
-def _usages(pod: Pod, source: str, key: str) -> Iterator[str]:
-    """Yield each way in which a pod reads a key, as :class:`OutdatedValue` has it."""
-    mounts = []
+def _usage(pod: Pod, source: str, key: str) -> Usage | None:
+    """Return how a pod reads a key. A file that is refreshed in any mount may be reloaded."""
+    files = []
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        for each in env_references(pod, container):
-            if each.name == source and key in (each.entries or (key,)):
-                yield "an environment variable"
+        variables = env_references(pod, container)
+        if any(each.name == source and key in (each.entries or (key,)) for each in variables):
+            return Usage.VARIABLE
         is_init = container in pod.spec.init_containers and container.restart_policy != "Always"
-        mounts += [(is_init, each) for each in container.rest.get("volumeMounts") or ()]
-    readers = set()
-    for is_init, mount in mounts:
-        sub_path = mount.get("subPath")
-        for path in _paths_in_volume(pod, mount.get("name"), source, key):
-            if not sub_path or f"{path}/".startswith(f"{sub_path}/"):
-                readers.add(
-                    "read by an init container" if is_init else "a subPath mount" * bool(sub_path)
-                )
-    # A file that is also refreshed somewhere may be reloaded from there.
-    yield from {""} & readers or readers
+        for mount in container.rest.get("volumeMounts") or ():
+            sub_path = mount.get("subPath")
+            paths = _paths_in_volume(pod, mount.get("name"), source, key)
+            if any(not sub_path or f"{each}/".startswith(f"{sub_path}/") for each in paths):
+                mounted = Usage.SUB_PATH if sub_path else Usage.REFRESHED_FILE
+                files.append(Usage.INIT_FILE if is_init else mounted)
+    return Usage.REFRESHED_FILE if Usage.REFRESHED_FILE in files else next(iter(files), None)
 
 
 def _paths_in_volume(pod: Pod, volume_name: str, source: str, key: str) -> Iterator[str]:
@@ -134,7 +143,7 @@ def describe_outdated_pods(
     """Yield a sentence for each ``required`` value that some pod can never get."""
     first: dict[tuple[str, str], OutdatedValue] = {}
     for each in outdated_values(plane, started):
-        if each.usage and [each.source, each.key] in required:
+        if each.usage is not Usage.REFRESHED_FILE and [each.source, each.key] in required:
             first.setdefault((each.source, each.key), each)
     for each in first.values():
         yield attach_symptom(

@@ -54,7 +54,7 @@ def describe_final_differences(
             problem, line = "surplus", f"{name} exists, but does not in {other_run}"
         lines.append(attach_symptom(line, Symptom(problem, name.partition(" ")[0])))
     for (_, wanted), (name, content) in pairs:
-        for path, one, other in _differences(wanted, content):
+        for path, one, other in differences(wanted, content):
             values: tuple[str, ...] = _generalize_value(one), _generalize_value(other)
             if _is_secret_entry(name) and path.startswith(_SECRET_FIELDS):
                 line, values = f"{name}: {path} differs from {other_run}", ()
@@ -97,7 +97,7 @@ def _is_secret_entry(name: str) -> bool:
     return name.startswith("Secret ")
 
 
-def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
+def differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
     """Yield the path, the expected value and the actual value of each difference."""
     if expected in (OPTIONAL_VALUE, found) or (expected == ANY_VALUE and found is not None):
         return
@@ -105,18 +105,18 @@ def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[st
         present = found or {}
         for key in sorted({*expected, *(() if OTHER_KEYS_ALLOWED in expected else present)}):
             child_path = f"{path}.{key}" if path else key
-            yield from _differences(expected.get(key), present.get(key), child_path)
+            yield from differences(expected.get(key), present.get(key), child_path)
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         pairs, _, _ = pair_by_distance(expected, found, count_differences)
         for one, other in pairs:
-            yield from _differences(one, other, f"{path}[{found.index(other)}]")
+            yield from differences(one, other, f"{path}[{found.index(other)}]")
     else:
         yield path, expected, found
 
 
 def count_differences(expected: Any, found: Any) -> int:
     """Return the number of places in which a value does not meet its expectation."""
-    return sum(1 for _ in _differences(expected, found))
+    return sum(1 for _ in differences(expected, found))
 
 
 def entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:

@@ -25,7 +25,9 @@ def lacks_quorum(plane: ControlPlane, key: str) -> bool:
         return False
     needed = quorum_size(plane, pod)
     if plane.clock < plane.config.bootstrap_until:
-        return any(getattr(each.spec, "replicas", needed) < needed for each in _owners(plane, pod))
+        return any(
+            getattr(each.spec, "replicas", needed) < needed for each in owning_workloads(plane, pod)
+        )
     peers = [
         each
         for each in plane.objects(Pod.kind)
@@ -39,11 +41,11 @@ def lacks_quorum(plane: ControlPlane, key: str) -> bool:
 def quorum_size(plane: ControlPlane, pod: Pod) -> int:
     """Return how many members the pod needs, counting itself; 0 if it needs no quorum."""
     keys = [each.image for each in pod.spec.containers]
-    keys += (f"{each.kind} {key_of(each)}" for each in _owners(plane, pod))
+    keys += (f"{each.kind} {key_of(each)}" for each in owning_workloads(plane, pod))
     return max(plane.config.quorums.get(key, 0) for key in keys)
 
 
-def _owners(plane: ControlPlane, pod: Pod) -> Iterator[Any]:
+def owning_workloads(plane: ControlPlane, pod: Pod) -> Iterator[Any]:
     """Yield the workload that controls the pod, and the Deployment above that."""
     obj: Any = pod
     for kinds in (("StatefulSet", "DaemonSet", "ReplicaSet"), ("Deployment",)):

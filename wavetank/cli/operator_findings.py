@@ -65,9 +65,8 @@ class FindingReport:
     def print_summary(self, result: OperatorHuntResult) -> None:
         """Print undecided edits, accepted findings, unused entries and each resource's verdict."""
         alike: dict[tuple[Any, ...], list[UndecidedEdit]] = {}
-        for edit in result.undecided_edits:  # a task leaves every edit unapplied for one reason
-            key = edit.samples if edit.id.endswith("/task") else (edit.id,)
-            alike.setdefault(key, []).append(edit)
+        for edit in result.undecided_edits:
+            alike.setdefault((edit.samples, edit.behaviour), []).append(edit)
         for edits in alike.values():
             print_line(f"not applied, perhaps on purpose: {edits[0].description}", style="bold")
             print_ids([each.id for each in edits])

@@ -293,7 +293,7 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
         )
         print_result(f"{path}: undecided: {why}")
         return 3
-    if name == UP_TO_DATE_INVARIANT and (edit := hunt.oracle.undecided_edit(plan.operations)):
+    if name == UP_TO_DATE_INVARIANT and (edit := hunt.oracle.undecided_edits(plan.operations)):
         print_result(f"{path}: undecided: {edit.description}")
         return 3
     if hunt.other_violations:

@@ -4,11 +4,12 @@ from itertools import islice
 
 import pytest
 import yaml
+from attrs import evolve
 
-from tests.programs.operators.support import CASES, case_config
+from tests.programs.operators.support import CASES, case_config, find_scenario
 from tests.programs.operators.test_accepted_findings import write_operator
 from tests.programs.operators.test_ignored_edits import ALL_FAULTS
-from tests.programs.operators.test_unapplied_edits import reconcile_body
+from tests.programs.operators.test_unapplied_edits import reconcile_body, site_hunt
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 
@@ -57,6 +58,19 @@ def ignored_fields(folder, switch, kept):
 )
 def test_an_optional_child_that_misses_a_later_edit_is_found(tmp_path, switch, kept, expected):
     assert ignored_fields(tmp_path, switch, kept)[0] == expected
+
+
+def test_an_edit_that_is_invalid_only_after_another_stays_in_use(tmp_path):
+    source = """
+    if spec["expose"] and spec["size"] > 1:
+        return ready(False, "InvalidSpec")
+    apply(); ready(True, "Applied"); spec["expose"] and expose()
+    """
+    hunt = site_hunt(tmp_path, source, expose=False)
+    switch, scale = (find_scenario(hunt, each) for each in ("expose", "size"))
+    pair = evolve(switch, operations=(*switch.operations, scale.operations[-1]))
+    usable = [hunt.screening.is_usable(e, is_scenario=True) for e in (switch, scale, pair, scale)]
+    assert usable == [True, True, False, True] and not hunt.screening.untested
 
 
 def test_a_field_that_needs_a_switch_counts_as_checked(tmp_path):

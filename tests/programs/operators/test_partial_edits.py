@@ -9,13 +9,16 @@ from tests.docs.output import assert_documented
 from tests.programs.operators.support import CASES, case_config, find_scenario
 from tests.programs.operators.test_accepted_findings import hunt as hunt
 from tests.programs.operators.test_unapplied_edits import (
+    PREFIX,
     STATUS_HASH,
     reconcile_body,
     site_hunt,
     verdict,
 )
+from wavetank import mock_http
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
+from wavetank.programs.operators.findings import undecided_edits
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.screening import first_run_doubts
@@ -42,7 +45,7 @@ ONE_KEY = (
 MOUNT = "container['volumeMounts'] = [dict(mount, subPath=%r)]"
 INIT = "pod['initContainers'] = [dict(name='i', image='i:1', volumeMounts=[mount])]"
 RELOADER = ALL_KEYS + "; meta['annotations'] = {%r: %r}"
-STALE_POD = "edit:spec.level/stale-Pod"
+STALE_POD, RELOAD = "edit:spec.level/stale-Pod", "edit:spec.level/reload"
 
 
 def pod_hunt(folder, usage):
@@ -63,7 +66,10 @@ def assumptions(hunt):
         (MOUNT % "other", "held"),
         (MOUNT % "a" + "; reference['items'] = [dict(key='level', path='a/b')]", STALE_POD),
         (INIT, STALE_POD),
-        (INIT + "; pod['initContainers'][0]['restartPolicy'] = 'Always'", "held"),
+        (INIT + "; pod['initContainers'][0]['restartPolicy'] = 'Always'", RELOAD),
+        (MOUNT % "", RELOAD),
+        (MOUNT % "" + "; wanted['template']['metadata']['annotations'] = data", "held"),
+        (RELOADER % ("wave.pusher.com/update-on-config-change", "true"), "held"),
         (ALL_KEYS + "; wanted['template']['metadata']['annotations'] = data", "held"),
         (RELOADER % ("configmap.reloader.stakater.com/reload", "a, home"), "held"),
         (RELOADER % ("secret.reloader.stakater.com/auto", "true"), STALE_POD),
@@ -82,33 +88,95 @@ def test_the_trace_of_an_unrestarted_pod_replays(tmp_path):
     assert [each.evidence for each in replay(trace).findings] == [trace.evidence]
 
 
-def test_a_pass_says_which_configuration_pods_must_reload(tmp_path):
-    hunt = pod_hunt(tmp_path, MOUNT % "")
+def test_a_pass_says_who_restarts_the_pods(tmp_path):
+    hunt = pod_hunt(tmp_path, RELOADER % ("reloader.stakater.com/auto", "true"))
     assert verdict(hunt, "level") == "held"
     assert_documented("\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines()))
 
 
-@pytest.mark.parametrize(
-    ("usage", "expected"),
-    [
-        (
-            RELOADER % ("reloader.stakater.com/auto", "true"),
-            ["Reloader restarts the pods that use ConfigMap default/home"],
-        ),
-        (MOUNT % "" + "; wanted['template']['metadata']['annotations'] = data", []),
-    ],
-)
-def test_a_pass_says_who_restarts_the_pods(tmp_path, usage, expected):
-    hunt = pod_hunt(tmp_path, usage)
-    assert (verdict(hunt, "level"), assumptions(hunt)) == ("held", expected)
+def test_a_stale_object_does_not_hide_an_unrestarted_pod(tmp_path):
+    usage = ALL_KEYS + "\nis_new(site, 'secrets', stringData=data)"
+    assert (
+        verdict(pod_hunt(tmp_path, usage), "level") == f"{STALE_POD} edit:spec.level/stale-Secret"
+    )
 
 
-def test_a_value_may_be_meant_only_for_new_replicas(tmp_path):
+def test_a_value_may_be_meant_only_for_new_replicas_and_hides_no_other_doubt(tmp_path):
     source = """
-    apply()
+    apply(); old or report(peers=spec["size"])
     ensure(site, "/apis/apps/v1", "deployments", spec=dict(workload(), replicas=spec["size"]))
     """
-    assert verdict(site_hunt(tmp_path, source, "*"), "size") == "edit:spec.size/restart"
+    hunt = site_hunt(tmp_path, source, "*")
+    assert verdict(hunt, "size") == "edit:spec.size/restart edit:spec.size/status"
+    assert assumptions(hunt) == []
+
+
+def test_a_new_image_restarts_the_containers_of_a_bare_pod(tmp_path):
+    source = """
+    apply()
+    container = dict(workload()["template"]["spec"]["containers"][0], image=f"a:{spec['size']}")
+    pods = under(site, "/api/v1", "pods")
+    if (pod := request("GET", f"{pods}/home", allow=(404,))) is None:
+        request("POST", pods, child(site, spec={"containers": [container]}))
+    elif pod["spec"]["containers"][0]["image"] != container["image"]:
+        pod["spec"]["containers"][0]["image"] = container["image"]
+        request("PUT", f"{pods}/home", pod)
+    """
+    assert verdict(site_hunt(tmp_path, source, "*"), "size") == "held"
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ("spec['level'] if turn == 1 else 'info'", "edit:spec.level/stale-ConfigMap"),
+        ("spec['level'] if turn == 1 else None", "edit:spec.level/stale-ConfigMap"),
+        (
+            "f'#{turn} ' + (old['data']['v'][3:] if old else spec['level'])",
+            "edit:spec.level/stale-ConfigMap",
+        ),
+        ("f'#{turn} ' + spec['level']", "held"),
+        ("spec['level'].upper() if turn == 1 else 'INFO'", "edit:spec.level/different-ConfigMap"),
+        (
+            "old['data']['v'] if old else f'{token} {spec[\"level\"]}'",
+            "edit:spec.level/different-ConfigMap",
+        ),
+        ("(old['data']['v'][:16] if old else token) + ' ' + spec['level']", "held"),
+    ],
+)
+def test_a_value_that_is_neither_the_old_nor_the_new_one_does_not_pass(tmp_path, value, expected):
+    source = f"""
+    import secrets
+    turn, token = site["metadata"]["generation"], secrets.token_hex(8)
+    ensure(site, "/api/v1", "configmaps", data={{"other": "x", "v": {value}}})
+    """
+    assert verdict(site_hunt(tmp_path, source, level="a1"), "level") == expected
+
+
+def test_a_hash_in_a_pod_template_excuses_no_job(tmp_path):
+    source = """
+    start_job()
+    ensure(site, "/apis/apps/v1", "deployments", spec=workload({"h": str(spec).encode().hex()}))
+    """
+    assert verdict(site_hunt(tmp_path, source, image="a:1"), "image") == "edit:spec.image/stale-Job"
+
+
+@pytest.mark.parametrize(
+    ("count", "expected"),
+    [
+        ("spec['size'] or 1", ["decrease:spec.size/replicas"]),
+        ("spec['size']", []),
+        ("2 * spec['size'] + 1", []),
+    ],
+)
+def test_a_count_of_replicas_that_is_replaced_is_undecided(tmp_path, count, expected):
+    source = (
+        f"ensure(site, '/apis/apps/v1', 'deployments', spec=dict(workload(), replicas={count}))"
+    )
+    hunt = site_hunt(tmp_path, source, size=1)
+    plans = [find_scenario(hunt, each) for each in ("to 2", "to 0")]
+    assert not any(hunt.judged(each, ()).cluster.broken for each in plans)
+    ids = undecided_edits(hunt.oracle, [each.operations for each in plans])
+    assert [str(each).removeprefix(PREFIX) for each in ids] == expected
 
 
 @pytest.mark.parametrize(
@@ -135,6 +203,11 @@ REPLICATED = "conditions=[dict(type='Replicated', status=str(spec['size'] > 1))]
         (f"apply(); old or report({REPLICATED})", "edit:spec.size/status"),
         ("apply(); spec['size'] == 1 and report(standalone=True)", "edit:spec.size/status"),
         ("import secrets; apply(); old or report(token=secrets.token_hex(spec['size']))", "held"),
+        ("apply(); old or report(maxRetries=spec['size'])", "edit:spec.size/status"),
+        (
+            "apply(); report(sizes=[{'size': 1}] * bool(old) + [{'size': spec['size']}])",
+            "held",
+        ),
         ("apply(); report(last='updated' if old else 'created')", "held"),
     ],
 )
@@ -187,7 +260,60 @@ def test_the_result_of_a_kopf_creation_handler_is_a_record(tmp_path, key, expect
         apply(body, spec)
         patch.status[{key!r}] = {{"size": spec["size"]}}
     """
-    assert verdict(python_hunt(tmp_path, source), "size") == expected
+    hunt = python_hunt(tmp_path, source)
+    assert verdict(hunt, "size") == expected
+    is_listed = "status.created.size only records the result of a creation handler" in assumptions(
+        hunt
+    )
+    assert is_listed == (expected == "held")
+
+
+def test_a_stale_status_shows_no_former_value_of_a_secret(tmp_path):
+    source = """
+    password = f'hunter"{spec["size"] * 111}'
+    ensure(site, "/api/v1", "secrets", stringData={"password": password})
+    "status" in site or report(dsn=f"app:{password}@db")
+    """
+    hunt = site_hunt(tmp_path, source)
+    assert verdict(hunt, "size") == "edit:spec.size/status"
+    (doubt,) = hunt.oracle.undecided_edits(find_scenario(hunt, "size").operations)
+    assert "app:<secret>@db" in doubt.description and "hunter" not in doubt.description
+
+
+DATABASE = """
+import json, urllib.request
+def call(method, body=None):
+    url, data = "http://db.example.test/", json.dumps(body).encode()
+    sent = urllib.request.Request(url, data, method=method)
+    return json.load(urllib.request.urlopen(sent))
+password = f"secret-{spec['size']}"
+ensure(site, "/api/v1", "secrets", stringData={"password": password})
+"""
+
+
+@pytest.mark.parametrize(
+    ("calls", "expected"),
+    [
+        ("call('GET') or call('PUT', {'password': password})", "edit:spec.size/mock"),
+        ("call('PUT', {'password': password})", "held"),
+        (
+            "call('PUT', {'a': spec['size'], 'b': call('GET').get('b', spec['size'])})",
+            "edit:spec.size/mock",
+        ),
+        (
+            "log, new = call('GET').get('log', []), {'n': spec['size']}\n"
+            "new in log or call('PUT', {'log': [*log, new]})",
+            "held",
+        ),
+    ],
+)
+def test_the_state_of_a_mock_must_follow_an_edit(tmp_path, calls, expected):
+    @mock_http("db.example.test")
+    def database(request, state):
+        state.update(request.json() or {})
+        return 200, dict(state)
+
+    assert verdict(site_hunt(tmp_path, DATABASE + calls), "size") == expected
 
 
 EXPIRY = """

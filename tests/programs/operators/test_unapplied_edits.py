@@ -241,7 +241,7 @@ def test_an_edit_whose_request_is_rejected_is_reported_once(tmp_path):
     hunt = site_hunt(tmp_path, source, "garbagecollector", size=3, note="a")
     result = hunt.go(Budget(steps=3000), 0, known=KnownFindings("operator"), accepts_all=True)
     for value in ("to 4", "to 2"):  # by itself, each would be undecided
-        assert hunt.oracle.undecided_edit(find_scenario(hunt, value).operations)
+        assert hunt.oracle.undecided_edits(find_scenario(hunt, value).operations)
     assert [each.id for each in result.accepted if ":spec." in each.id] == [
         "operator/operator_requests_eventually_succeed/Site/edit:spec.size/PATCH-jobs-422",
         f"{PREFIX}edit:spec.note/task",

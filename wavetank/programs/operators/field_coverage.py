@@ -91,9 +91,8 @@ def _why_untested(operations: Operations, oracle: FinalStateOracle, objection: s
         return objection or why
     if not outcome.cluster.is_compared:
         return "the run could not be compared with a fresh start"
-    if doubt := oracle.undecided_edit(operations):
-        return doubt.description
-    return "" if oracle.has_visible_effect(plan) else NO_EFFECT
+    is_checked = oracle.undecided_edits(operations) or oracle.has_visible_effect(plan)
+    return "" if is_checked else NO_EFFECT
 
 
 def assumed_fields(

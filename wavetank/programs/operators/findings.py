@@ -7,6 +7,7 @@ trigger to a known symptom. A random run counts only for a symptom that is not k
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from itertools import chain
 
 from attrs import define, evolve, field, frozen
 
@@ -32,6 +33,7 @@ from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import WAIT_METHOD
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
+from wavetank.programs.operators.replica_counts import replaced_counts
 from wavetank.programs.operators.results import (
     AcceptedFinding,
     OperatorCounterexample,
@@ -297,17 +299,22 @@ def undecided_edits(
 ) -> dict[FindingId, UndecidedEdit]:
     """Return the edits of the scenarios that are not applied, but perhaps on purpose."""
     found: dict[FindingId, UndecidedEdit] = {}
-    for operations in scenarios:
-        response = oracle.undecided_edit(operations)
-        if response is None or response == oracle.undecided_edit(operations[:-1]):
-            continue
+    responses = (
+        (operations, each)
+        for operations in scenarios
+        for each in oracle.undecided_edits(operations)
+        if each not in oracle.undecided_edits(operations[:-1])
+    )
+    for operations, response in chain(responses, replaced_counts(oracle, scenarios)):
         edit = next(each for each in reversed(operations) if each.method == "PATCH")
         sample, verb = target_of(edit), edit_verb(edit, operations)
         trigger = f"{verb}:{','.join(edit.edited_fields)}"
         name = FindingId(UP_TO_DATE_INVARIANT, resource_kind([sample]), trigger, response.kind)
         description = f"after a user {edit.words}, {response.description}"
         name = name.as_edit if name.as_edit in found else name
-        first = found.get(name, UndecidedEdit(str(name), (), description))
+        first = found.get(
+            name, UndecidedEdit(str(name), (), description, behaviour=response.description)
+        )
         found[name] = evolve(first, samples=tuple(dict.fromkeys((*first.samples, sample))))
     return found
 

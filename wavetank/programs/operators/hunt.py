@@ -20,7 +20,7 @@ from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
+from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT, UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.field_coverage import assumed_fields, untested_fields
 from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
@@ -213,8 +213,9 @@ class OperatorHunt:
             for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
                 self.notes[f"still pending without faults: {pod}"] = None
         explained = self.ledger.rejected_runs if self.ledger else ()
+        is_selected = self.invariants is None or UP_TO_DATE_INVARIANT in self.invariants
         edits = undecided_edits(
-            self.oracle, [e for e in self._order.operations if e not in explained]
+            self.oracle, [e for e in self._order.operations if is_selected and e not in explained]
         )
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         return OperatorHuntResult(
@@ -309,7 +310,7 @@ class OperatorHunt:
         tested = (each for each in faults if untested.keys().isdisjoint(each))
         return evolve(
             OperatorHuntCoverage.of(self._first.cluster) if self._first else OperatorHuntCoverage(),
-            scenarios=sum(untested.keys().isdisjoint(s.operations) for s in self._order.scenarios),
+            scenarios=sum(map(self.screening.may_run, self._order.operations)),
             scenarios_tried=sum(1 for _ in tested),
             single_faults=sum(map(len, faults.values())),
             single_faults_tried=self._single_faults,

@@ -36,6 +36,7 @@ from wavetank.programs.operators.mocks import (
     has_mocks,
     mocks_for,
 )
+from wavetank.programs.operators.secret_values import FORMER_SECRET
 from wavetank.programs.serve.fault_schedule import (
     WRITE_CATEGORY,
     InjectedFault,
@@ -221,7 +222,7 @@ class MockCalls:
         )
 
     def _state_text(self) -> str:
-        return json.dumps(self._conceal(self._compared)) if has_mocks() else ""
+        return json.dumps(self._conceal(self._compared, FORMER_SECRET)) if has_mocks() else ""
 
     def entries(self) -> StateEntries:
         """Return the mocks' part of the run's final state."""

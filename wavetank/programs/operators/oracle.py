@@ -38,7 +38,6 @@ from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.programs.operators.cluster import (
     REJECTED_REQUEST_INVARIANT,
-    UP_TO_DATE_INVARIANT,
     OperatorCluster,
 )
 from wavetank.programs.operators.edit_effects import (
@@ -85,7 +84,7 @@ PlanRunner = Callable[[OperatorPlan, Any], OperatorRun]
 class _ReferenceRun:
     """A fault-free run, the expectation so far, and the remaining steps that widen it.
 
-    - ``controls``: the runs that show whether an edit is refused or pauses, by their operations.
+    - ``controls``: the runs that show whether an edit is refused or pauses, by their plans.
     - ``unapplied``: the operator's response, if it has neither applied nor ignored the edits.
     - ``partial``: what does not follow the last edit, if the operator has applied the rest.
     - ``assumptions``: what a pass assumes about such parts.
@@ -94,9 +93,9 @@ class _ReferenceRun:
     outcome: OperatorRun
     expected: StateEntries
     wider: Iterator[StateEntries]
-    controls: dict[tuple[UserOperation, ...], OperatorCluster] = field(factory=dict)
+    controls: dict[OperatorPlan, OperatorCluster] = field(factory=dict)
     unapplied: UnappliedEdit | None = None
-    partial: UnappliedEdit | None = None
+    partial: tuple[UnappliedEdit, ...] = ()
     assumptions: tuple[str, ...] = ()
 
 
@@ -118,6 +117,7 @@ class FinalStateOracle:
         self._shifted = evolve(config, objects=(*config.objects, padding))
         self._references: dict[tuple[UserOperation, ...], _ReferenceRun] = {}
         self._ignored: dict[tuple[UserOperation, ...], IgnoredEdits] = {}
+        self._lasting: set[UnappliedEdit] = set()
         self.first: OperatorRun | None = None
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
@@ -233,37 +233,36 @@ class FinalStateOracle:
         )
         found = cluster.final_state({name for name, _ in reference.expected}, is_detailed=True)
         cluster.is_compared = True
+        is_partial = not complaints and self._ends_with_accepted_edit(plan)
         while True:
             expected = reference.expected
             if complaints:  # it may have stopped halfway
                 absent = (n for n, _ in found if not any(fnmatchcase(n, e) for e, _ in expected))
                 expected = [*without_status(expected), *([n, OPTIONAL_VALUE] for n in absent)]
             required = self._required(plan, expected, found)
-            rest = None
-            if not any(describe_final_differences(required, found)):
-                cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
-                if complaints or not self._ends_with_accepted_edit(plan):
-                    return ""
-                rest = self._partial_edit(plan, cluster)
-                if rest.doubt is None:
-                    break
-            if (wider := next(reference.wider, None)) is None:
+            rest = self._partial_edit(plan, cluster) if is_partial else None
+            missed = rest.pods.missed_values if rest else []
+            is_met = not (missed or any(describe_final_differences(required, found)))
+            is_settled = is_met and self._lasting.issuperset(rest.doubts if rest else ())
+            if is_settled or (wider := next(reference.wider, None)) is None:
                 break
             reference.expected = wider
-        if rest is not None and not rest.missed_values:
-            self._note_partial_edit(plan, rest)
+        if is_met:
+            cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
+            if rest:
+                self._note_partial_edit(plan, rest)
             return ""
         if unapplied := self._edited_run(plan, outcome).response():
             self._references[plan.operations].unapplied = unapplied
             cluster.why_uncompared = unapplied.description
             return ""
-        if rest is None:
-            starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
-            ignored = ignored_edits(edits, starts, required, found, cluster)
-        else:
+        starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
+        ignored = ignored_edits(edits, starts, required, found, cluster)
+        if missed:
+            required = [*required, [POD_CONFIGURATION_ENTRY, missed]]
             kinds = [each.custom_kind for each in edited_resources(edits[-1:], cluster)]
-            ignored = dict.fromkeys(product(kinds, edits[-1].edited_fields), ("Pod",))
-            required = [*required, [POD_CONFIGURATION_ENTRY, rest.missed_values]]
+            for each in product(kinds, edits[-1].edited_fields):
+                ignored[each] = tuple(sorted({*ignored.get(each, ()), "Pod"}))
         cluster.ignored_fields = tuple(ignored)
         self._ignored.setdefault(plan.operations, {}).update(ignored)
         return to_canonical_json(redact_secrets(required, found))
@@ -274,6 +273,7 @@ class FinalStateOracle:
         autoscalers = fresh.outcome.cluster.session.plane.stored_objects("HorizontalPodAutoscaler")
         return PartialEdit(
             cluster,
+            requested_values(self._accepted_edits(plan)[-1:]),
             self.fault_free(before).cluster,
             fresh.outcome.cluster,
             without_autoscaled_replicas(fresh.expected, autoscalers),
@@ -282,10 +282,12 @@ class FinalStateOracle:
 
     def _note_partial_edit(self, plan: OperatorPlan, rest: PartialEdit) -> None:
         """Record what does not follow an edit, unless a resync brings it up to date."""
-        reference, doubt = self._references[plan.operations], rest.doubt
-        if doubt and not reference.partial and (later := self._run_patiently(plan)):
-            doubt = doubt if self._partial_edit(plan, later.cluster).doubt else None
-        reference.partial, reference.assumptions = doubt, tuple(rest.assumptions())
+        reference, doubts = self._references[plan.operations], rest.doubts
+        if not self._lasting.issuperset(doubts) and (later := self._run_patiently(plan)):
+            lasting = {each.kind for each in self._partial_edit(plan, later.cluster).doubts}
+            doubts = tuple(each for each in doubts if each.kind in lasting)
+        self._lasting.update(doubts)  # so that other edits need no runs to confirm them
+        reference.partial, reference.assumptions = doubts, tuple(rest.assumptions())
 
     def assumptions(self, operations: tuple[UserOperation, ...]) -> tuple[str, ...]:
         """Return what a pass assumes about the last of these edits. Nothing is run."""
@@ -343,15 +345,12 @@ class FinalStateOracle:
         reference = self._references.get(operations)
         return reference.unapplied if reference else None
 
-    def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
-        """Return that response, or a part that does not follow the edit, if it may be a bug."""
+    def undecided_edits(self, operations: tuple[UserOperation, ...]) -> tuple[UnappliedEdit, ...]:
+        """Return that response, or the parts that do not follow an edit, if they may be bugs."""
         if (reference := self._references.get(operations)) is None:
-            return None
-        selected = reference.outcome.cluster.selected
-        if selected is not None and UP_TO_DATE_INVARIANT not in selected:
-            return None
-        unapplied = reference.unapplied or reference.partial
-        return unapplied if unapplied and not unapplied.is_declared else None
+            return ()
+        responses = (reference.unapplied,) if reference.unapplied else reference.partial
+        return tuple(each for each in responses if not each.is_declared)
 
     def _edited_run(self, plan: OperatorPlan, outcome: OperatorRun) -> EditedRun:
         fresh = self.fresh_plan(plan)
@@ -367,11 +366,13 @@ class FinalStateOracle:
         )
 
     def _control(self, plan: OperatorPlan, *operations: UserOperation) -> OperatorCluster:
-        controls = self._references[plan.operations].controls
-        if operations not in controls:
-            outcome = self._run(OperatorPlan(plan.seed, operations), self._config)
-            controls[operations] = outcome.cluster
-        return controls[operations]
+        controls, control = (
+            self._references[plan.operations].controls,
+            OperatorPlan(plan.seed, operations),
+        )
+        if control not in controls:
+            controls[control] = self._run(control, self._config).cluster
+        return controls[control]
 
     def stale_kinds(self, plan: OperatorPlan, kind: str, path: str) -> tuple[str, ...]:
         """Return the kinds of the objects that ignore the plan's edit of a resource's field."""

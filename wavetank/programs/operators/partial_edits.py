@@ -1,283 +1,237 @@
-"""What an edit has left unchanged, although the objects that an operator must update follow it.
+"""What differs from a fresh start after an edit, although no object has plainly ignored it.
 
-- Pods that can never get the new configuration are a violation.
-- A status, a mock's state, a scheduled time or pods that await a restart may be meant to stay, so
-  the hunt is undecided.
-- What Kubernetes does not let anyone change, and files that a pod may reload, are assumptions.
+That may be a bug or intended, so it leaves the hunt undecided. What Kubernetes does not let anyone
+change is an assumption of a pass instead.
 """
 
 from __future__ import annotations
 
+import re
+from base64 import b64decode
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
 from functools import cached_property
-from itertools import starmap
-from typing import Any, NamedTuple, cast
+from itertools import chain
+from typing import Any, NamedTuple
 
 from attrs import define
 
 from wavetank.invariants.own.exemptions import RETAINED_KINDS
-from wavetank.invariants.served.final_state import MOCK_STATE_ENTRY, StateEntries, object_name
-from wavetank.invariants.served.fresh_start import kind_of_entry
-from wavetank.invariants.served.pod_configuration import (
-    OutdatedValue,
-    StartData,
-    configuration_at_pod_start,
-    outdated_values,
+from wavetank.invariants.served.final_state import (
+    MOCK_STATE_ENTRY,
+    StateEntries,
+    is_history_field,
+    object_name,
 )
+from wavetank.invariants.served.fresh_start import kind_of_entry, mutable_part, values_shown
 from wavetank.invariants.served.state_comparison import (
     ANY_VALUE,
     OPTIONAL_VALUE,
-    OTHER_KEYS_ALLOWED,
     count_differences,
+    differences,
     entry_distance,
     pair_by_distance,
 )
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import to_canonical_json
-from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.operators.cluster import OperatorCluster
-from wavetank.programs.operators.request_text import format_names
+from wavetank.programs.operators.pod_restarts import PodRestarts
 from wavetank.programs.operators.scheduled_times import unchanged_times
+from wavetank.programs.operators.secret_values import FORMER_SECRET, SECRET
+from wavetank.programs.operators.status import custom_resources_in
 from wavetank.programs.operators.unapplied_edits import UnappliedEdit
 
-_RELOADER = "reloader.stakater.com"
 
-
-class _StaleValue(NamedTuple):
-    """A place in an entry that has the value ``found`` with or without the edit."""
+class _Gap(NamedTuple):
+    """A place in an entry that an edit changes to ``wanted`` only in a fresh start."""
 
     name: str
     path: str
-    found: Any
     wanted: Any
+    earlier: Any
+    found: Any
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether it is as without the edit."""
+        return not count_differences(self.earlier, self.found)
 
 
-def _as_map(value: Any) -> dict[str, Any] | None:
-    """Return a map, or the maps of a list by their type, their name or their position."""
-    if isinstance(value, list) and value and all(isinstance(each, dict) for each in value):
-        keys = [str(each.get("type") or each.get("name") or "") for each in value]
-        is_keyed = all(keys) and len({*keys}) == len(keys) and ANY_VALUE not in keys
-        return {f"[{keys[n] if is_keyed else n}]": each for n, each in enumerate(value)}
-    return {f".{key}": each for key, each in value.items()} if isinstance(value, dict) else None
+def _gaps(name: str, wanted: Any, earlier: Any, found: Any) -> Iterator[_Gap]:
+    def place(path: str) -> str:
+        return re.sub(r"\[\d+]", "[]", path)
+
+    wanted, earlier, found = map(_with_conditions_by_type, (wanted, earlier, found))
+    effects = [*differences(wanted, earlier)]
+    for path, new, now in differences(wanted, found):
+        olds = [old for other, value, old in effects if (place(other), value) == (place(path), new)]
+        if olds:
+            yield _Gap(name, path, new, now if now in olds else olds[0], now)
 
 
-def _stale_values(
-    name: str, wanted: Any, earlier: Any, found: Any, path: str = ""
-) -> Iterator[_StaleValue]:
-    if not count_differences(wanted, found):
-        return
-    new, old, now = map(_as_map, (wanted, earlier, found))
-    if new is not None and now is not None:
-        for key in new if f".{OTHER_KEYS_ALLOWED}" in new else {**new, **now}:
-            yield from _stale_values(
-                name, new.get(key), (old or {}).get(key), now.get(key), path + key
-            )
-    elif not count_differences(earlier, found):
-        yield _StaleValue(name, path.lstrip("."), found, wanted)
-
-
-def _owners(plane: ControlPlane, obj: Any) -> Iterator[Any]:
-    """Yield the owners of an object, and their owners."""
-    by_uid = {kv.value.metadata.uid: kv.value for kv in plane.store.keys.values()}
-    for each in (pending := [obj]):
-        owners = [by_uid.pop(o.uid) for o in each.metadata.owner_references if o.uid in by_uid]
-        pending += owners
-        yield from owners
-
-
-def _has_reloader(plane: ControlPlane, value: OutdatedValue) -> bool:
-    """Return whether annotations ask Stakater's Reloader to restart a pod when a value changes."""
-    kind, _, key = value.source.partition(" ")
-    source, typed = plane.stored_object(kind, key), f"{kind.lower()}.{_RELOADER}"
-    is_match = (
-        source is not None and source.metadata.annotations.get(f"{_RELOADER}/match") == "true"
+def _with_conditions_by_type(content: Any) -> Any:
+    """Return an entry in which a further condition does not hide the differences of the others."""
+    status = content.get("status") if isinstance(content, dict) else None
+    conditions = status.get("conditions") if isinstance(status, dict) else None
+    if not (isinstance(conditions, list) and all(isinstance(each, dict) for each in conditions)):
+        return content
+    by_type = {str(each.get("type")): each for each in conditions}
+    is_known = len(by_type) == len(conditions) and ANY_VALUE not in by_type
+    return (
+        {**content, "status": {**content["status"], "conditions": by_type}} if is_known else content
     )
-    switches = (f"{_RELOADER}/auto", f"{typed}/auto", *[f"{_RELOADER}/search"] * is_match)
-    for each in (value.pod, *_owners(plane, value.pod)):
-        annotations = each.metadata.annotations
-        named = [name.strip() for name in annotations.get(f"{typed}/reload", "").split(",")]
-        if key.partition("/")[2] in named or "true" in map(annotations.get, switches):
-            return True
-    return False
 
 
-def _sibling_count(plane: ControlPlane, pod: Any) -> int:
-    def owners(each: Any) -> list[tuple[str, str]]:
-        return [(owner.kind, owner.name) for owner in each.metadata.owner_references]
+def _history_fields(status: Any) -> Any:
+    """Return the parts of a status that final states omit because of their names."""
+    fields = status.items() if isinstance(status, dict) else ()
+    kept = {key: each if is_history_field(key) else _history_fields(each) for key, each in fields}
+    return {key: each for key, each in kept.items() if each != {}}
 
-    return sum(owners(each) == owners(pod) for each in plane.stored_objects("Pod"))
 
-
-def _awaiting_restart(cluster: OperatorCluster) -> set[str]:
-    """Return the workloads with pods of an old template that Kubernetes will not replace."""
-    found = set()
-    for each in cluster.children:
-        if each.kind == "Deployment":
-            is_behind = each.spec.paused and each.status.updated_replicas < each.status.replicas
-        elif each.kind == "StatefulSet":
-            strategy = each.spec.update_strategy
-            is_manual = strategy.type == "OnDelete" or (
-                strategy.rolling_update is not None and strategy.rolling_update.partition > 0
-            )
-            is_behind = is_manual and each.status.updated_replicas < each.status.replicas
-        else:
-            is_behind = (
-                each.kind == "DaemonSet"
-                and each.spec.update_strategy.type == "OnDelete"
-                and each.status.updated_number_scheduled < each.status.current_number_scheduled
-            )
-        found |= {object_name(each)} if is_behind else set()
-    return found
+def _as_text(gap: _Gap, value: Any) -> Any:
+    if kind_of_entry(gap.name) == "Secret" and isinstance(value, str):
+        with suppress(ValueError):
+            return b64decode(value, validate=True).decode()
+    return value
 
 
 @define(slots=False)
 class PartialEdit:
-    """A fault-free run whose last edit the objects reflect as far as they must.
+    """A fault-free run that ends with an edit, which sets the ``requested`` values.
 
     - ``before``, ``fresh``: the fresh starts without and with it. ``repeat`` runs ``before`` again.
     - ``expected``: the final state of ``fresh``, without what differs between such runs.
     """
 
     cluster: OperatorCluster
+    requested: Collection[Any]
     before: OperatorCluster
     fresh: OperatorCluster
     expected: StateEntries
     repeat: Callable[[], OperatorCluster]
 
     @cached_property
+    def pods(self) -> PodRestarts:
+        """What the edit has done to running pods."""
+        return PodRestarts(self.cluster, self.before, self.fresh, self.expected)
+
+    @cached_property
+    def doubts(self) -> tuple[UnappliedEdit, ...]:
+        """One part of each kind that does not follow the edit, but perhaps on purpose."""
+        parts = (self._object_doubts(), self._status_doubts(), self._mock_doubts())
+        first: dict[str, UnappliedEdit] = {}
+        for kind, description in chain(self.pods.doubts(), *parts):
+            first.setdefault(kind, UnappliedEdit(kind, description))
+        return tuple(first.values())
+
+    def assumptions(self) -> Iterator[str]:
+        """Yield what a pass assumes about the parts that do not follow the edit."""
+        yield from self.pods.assumptions()
+        _, missing, extra = self._pairing
+        replaced = {kind_of_entry(name) for name, _ in missing}
+        kept = [e for e, _ in extra if e in self._earlier and kind_of_entry(e) in replaced]
+        for gap in self._gaps:
+            if self._is_creation_result(gap):
+                yield f"{gap.path} only records the result of a creation handler"
+            elif (
+                gap.is_stale and gap.name != MOCK_STATE_ENTRY and not gap.path.startswith("status")
+            ):
+                kept.append(gap.name)
+        yield from (f"the immutable parts of {name} may stay as they were created" for name in kept)
+
+    @cached_property
     def _earlier(self) -> dict[str, Any]:
         return dict(self.before.final_state(is_detailed=True))
 
     @cached_property
+    def _found(self) -> StateEntries:
+        return self.cluster.final_state({name for name, _ in self.expected}, is_detailed=True)
+
+    @cached_property
     def _pairing(self) -> tuple[list[tuple[Any, Any]], list[Any], list[Any]]:
-        found = self.cluster.final_state({name for name, _ in self.expected}, is_detailed=True)
         required = [each for each in self.expected if each[1] != OPTIONAL_VALUE]
-        return pair_by_distance(required, found, entry_distance)
+        return pair_by_distance(required, self._found, entry_distance)
 
     @cached_property
-    def _stale(self) -> list[_StaleValue]:
-        return [
-            each
-            for (_, wanted), (name, content) in self._pairing[0]
-            if name in self._earlier
-            for each in _stale_values(name, wanted, self._earlier[name], content)
-        ]
+    def _gaps(self) -> list[_Gap]:
+        return [*self._gaps_in(self._pairing[0], lambda name, content: content)]
 
-    @cached_property
-    def _outdated(self) -> list[OutdatedValue]:
-        """The values that the edit changes, and with which running pods have not started."""
-        ghosts, expected = self.cluster.session.run.readings.ghosts, dict(self.expected)
-        started = cast(StartData, ghosts.get(configuration_at_pod_start.name, FrozenMap()))
+    def _gaps_in(
+        self, pairs: list[tuple[Any, Any]], part: Callable[[str, Any], Any]
+    ) -> Iterator[_Gap]:
+        for (_, wanted), (name, content) in pairs:
+            if name in self._earlier:
+                yield from _gaps(name, part(name, wanted), self._earlier[name], content)
 
-        def value_in(content: Any, key: str) -> Any:
-            if not isinstance(content, dict):
-                return content
-            parts = (content.get(each) for each in ("data", "binaryData"))
-            return next(
-                filter(None, (e.get(key) if isinstance(e, dict) else e for e in parts)), None
-            )
-
-        return [
-            each
-            for each in outdated_values(self.cluster.session.plane, started)
-            if count_differences(
-                value_in(expected.get(each.source), each.key),
-                value_in(self._earlier.get(each.source), each.key),
-            )
-        ]
-
-    @cached_property
-    def _unrestarted(self) -> list[OutdatedValue]:
-        plane = self.cluster.session.plane
-        return [each for each in self._outdated if each.usage and not _has_reloader(plane, each)]
-
-    @property
-    def missed_values(self) -> list[list[str]]:
-        """The object and the key of each value that the edit changes, and that pods never get.
-
-        After a change of scale, a value may be meant only for new pods, as a list of peers is. An
-        operator that has called a mock may have reconfigured the application.
-        """
-        mocks = dict(self.cluster.mocks.entries()).get(MOCK_STATE_ENTRY)
-        if mocks != self._earlier.get(MOCK_STATE_ENTRY):
-            return []
-        planes = (self.cluster.session.plane, self.before.session.plane)
-        missed = {
-            (each.source, each.key)
-            for each in self._unrestarted
-            if len({_sibling_count(plane, each.pod) for plane in planes} - {0}) == 1
-        }
-        return [list(each) for each in sorted(missed)]
-
-    @cached_property
-    def doubt(self) -> UnappliedEdit | None:
-        """The first part of the edit that is not applied, but perhaps on purpose."""
-        return next(starmap(UnappliedEdit, self._doubts()), None)
-
-    def _doubts(self) -> Iterator[tuple[str, str]]:
-        for value in self._unrestarted:
-            yield "restart", value.description
-        for name in sorted(_awaiting_restart(self.cluster) - _awaiting_restart(self.fresh)):
-            yield "restart", f"the pods of {name} keep their template until someone deletes them"
-        for name, _ in self._pairing[1]:
-            if self._creates_none(kind_of_entry(name)):
-                yield f"missing-{kind_of_entry(name)}", f"only a fresh start has {name}"
-        for each in self._stale:
-            if each.name == MOCK_STATE_ENTRY:
-                yield "mock", self._describe(each)
-            elif each.path.startswith("status") and not self._is_creation_result(each):
-                yield "status", self._describe(each)
-        runs = (self.before, self.fresh, self.repeat)
-        for name, path in unchanged_times(self.cluster, *runs):
+    def _object_doubts(self) -> Iterator[tuple[str, str]]:
+        pairs, missing, _ = self._pairing
+        for name, _ in missing:
+            runs, kind = (self.cluster, self.before, self.fresh), kind_of_entry(name)
+            edited, before, fresh = (Counter(o.kind for o in each.created)[kind] for each in runs)
+            if kind in RETAINED_KINDS and edited <= before < fresh:
+                yield f"missing-{kind}", f"only a fresh start has {name}"
+        for gap in self._gaps_in(pairs, mutable_part):
+            if not values_shown(_as_text(gap, gap.found), self.requested):
+                yield f"different-{kind_of_entry(gap.name)}", self._describe(gap)
+        # A file with a generated password differs between any two runs, but must show the value.
+        exact, _, _ = pair_by_distance(
+            self.fresh.final_state(is_detailed=True), self._found, entry_distance
+        )
+        for gap in self._gaps_in(exact, mutable_part):
+            texts = (_as_text(gap, each) for each in (gap.wanted, gap.earlier, gap.found))
+            new, old, now = (values_shown(each, self.requested) for each in texts)
+            if new - old - now:
+                yield (
+                    f"different-{kind_of_entry(gap.name)}",
+                    f"{gap.name}: {gap.path} has the new value only in a fresh start",
+                )
+        for name, path in unchanged_times(self.cluster, self.before, self.fresh, self.repeat):
             yield "time", f"{name} keeps the time in {path}, which differs in a fresh start"
 
-    def _creates_none(self, kind: str) -> bool:
-        """Return whether the edit adds objects of a kind only in a fresh start."""
-        runs = (self.cluster, self.before, self.fresh)
-        edited, before, fresh = (Counter(o.kind for o in each.created)[kind] for each in runs)
-        return kind in RETAINED_KINDS and edited <= before < fresh
-
-    def _is_creation_result(self, value: _StaleValue) -> bool:
-        """Return whether kopf has stored the value as the result of a creation handler."""
-        results = (f"status.{each}" for each in self.cluster.creation_handlers)
-        return f"{value.path}.".startswith(tuple(e + end for e in results for end in "./["))
-
-    def _describe(self, value: _StaleValue) -> str:
-        def show(content: Any) -> str:
-            if content in (None, ANY_VALUE):
-                return "set" if content else "unset"
-            return self.cluster.failures.quote(to_canonical_json(content))
-
-        return (
-            f"{value.name} keeps {value.path}: it is {show(value.found)}, but "
-            f"{show(value.wanted)} in a fresh start"
+    def _status_doubts(self) -> Iterator[tuple[str, str]]:
+        new, old, now = (
+            {
+                object_name(e): {"status": _history_fields(thaw(e.status))}
+                for e in custom_resources_in(run.session.plane)
+            }
+            for run in (self.fresh, self.before, self.cluster)
         )
+        omitted = (
+            gap for e in now if e in old and e in new for gap in _gaps(e, new[e], old[e], now[e])
+        )
+        for gap in chain(self._gaps, (each for each in omitted if each.wanted and each.found)):
+            is_status = gap.name != MOCK_STATE_ENTRY and gap.path.startswith("status")
+            if is_status and gap.is_stale and not self._is_creation_result(gap):
+                yield "status", self._describe(gap)
 
-    def assumptions(self) -> Iterator[str]:
-        """Yield what a pass assumes about the parts that do not follow the edit."""
-        reloaded = {each.source for each in self._outdated if not each.usage}
-        if names := format_names(sorted(reloaded)):
-            yield f"pods reload {names} without a restart"
-        if names := format_names(sorted({each.source for each in self._outdated} - reloaded)):
-            yield f"Reloader restarts the pods that use {names}"
-        contents = dict(self.expected)
-        kept = {
-            each.name for each in self._stale if _is_immutable(each.name, contents.get(each.name))
-        }
-        kept |= {
-            name
-            for name, _ in self._pairing[2]
-            if name in self._earlier and self._is_superseded(name)
-        }
-        if names := format_names(sorted(kept)):
-            yield f"the immutable parts of {names} may stay as they were created"
+    def _mock_doubts(self) -> Iterator[tuple[str, str]]:
+        for gap in self._gaps:
+            if gap.name == MOCK_STATE_ENTRY and gap.is_stale:
+                yield "mock", self._describe(gap)
+        states = (dict(each).get(MOCK_STATE_ENTRY) for each in (self.expected, self._found))
+        for path, wanted, found in differences(next(states), next(states)):
+            if isinstance(found, str) and found.replace(FORMER_SECRET, SECRET) == wanted:
+                yield "mock", f"{MOCK_STATE_ENTRY}: {path} has a former value of a Secret"
 
-    def _is_superseded(self, name: str) -> bool:
-        """Return whether a fresh start has another object in place of this one."""
-        return kind_of_entry(name) in (kind_of_entry(each) for each, _ in self._pairing[1])
+    def _is_creation_result(self, gap: _Gap) -> bool:
+        """Return whether kopf has stored a value as the result of a creation handler."""
+        results = (
+            f"status.{each}{end}" for each in self.cluster.creation_handlers for end in "./["
+        )
+        return f"{gap.path}.".startswith(tuple(results))
 
+    def _describe(self, gap: _Gap) -> str:
+        def show(value: Any) -> str:
+            if value in (None, ANY_VALUE):
+                return "set" if value else "unset"
+            for run in (self.cluster, self.before, self.fresh):
+                value = run.conceal(value)
+            return self.cluster.failures.quote(to_canonical_json(value))
 
-def _is_immutable(name: str, content: Any) -> bool:
-    is_marked = isinstance(content, dict) and bool(content.get("immutable"))
-    return is_marked or kind_of_entry(name) in (*RETAINED_KINDS, "StatefulSet")
+        if kind_of_entry(gap.name) == "Secret":
+            return f"{gap.name}: {gap.path} differs from a fresh start"
+        return (
+            f"{gap.name}: {gap.path} is {show(gap.found)}, but {show(gap.wanted)} in a fresh start"
+        )

@@ -42,11 +42,15 @@ class AcceptedFinding:
 
 @frozen
 class UndecidedEdit:
-    """An edit of some ``samples`` that is not applied, perhaps on purpose."""
+    """An edit of some ``samples`` that is not applied, perhaps on purpose.
+
+    ``behaviour`` is the end of the ``description``: what the operator does instead.
+    """
 
     id: str
     samples: tuple[str, ...]
     description: str
+    behaviour: str = field(default="", kw_only=True)
 
 
 @frozen

@@ -55,7 +55,7 @@ def replay_with_operator(
     outcome = run(plan, trace.config)
     oracle = FinalStateOracle(run, trace.config)
     is_decided = oracle.judge(plan, outcome)
-    if trace.invariant == UP_TO_DATE_INVARIANT and oracle.undecided_edit(plan.operations):
+    if trace.invariant == UP_TO_DATE_INVARIANT and oracle.undecided_edits(plan.operations):
         is_decided = False
     before, now = (
         _operator_requests(trace.actions),

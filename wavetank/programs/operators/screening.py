@@ -24,6 +24,7 @@ from wavetank.programs.operators.status_statements import new_statements
 from wavetank.programs.operators.summary import OperatorHuntCoverage
 from wavetank.programs.operators.user_operations import (
     GeneratedUser,
+    Operations,
     UserOperation,
     UserOperationSource,
 )
@@ -144,6 +145,8 @@ class UserOperationScreening:
         self.doubts: dict[str, None] = {}
         self.untested: dict[UserOperation, str] = {}
         self.lacks_webhook = False
+        self._usable: set[Operations] = set()
+        self._conflicts: set[Operations] = set()
         self._without_effect: set[tuple[str, str]] = set()
 
     def note_doubts(self, plan: OperatorPlan, *, is_first: bool) -> None:
@@ -169,11 +172,11 @@ class UserOperationScreening:
     def is_usable(self, plan: OperatorPlan, *, is_scenario: bool) -> bool:
         """Return False if a generated operation is denied, or is invalid for the operator.
 
-        No later run uses that operation.
+        No later run uses that operation, unless it is invalid only after another edit.
         """
         if not isinstance(self.user, GeneratedUser):
             return True
-        if not self.untested.keys().isdisjoint(plan.operations):
+        if not self.may_run(plan.operations):
             return False
         outcome = self.oracle.fault_free(plan)
         for place, each in enumerate(plan.operations):
@@ -185,11 +188,24 @@ class UserOperationScreening:
             why = why or self._objection(
                 evolve(plan, operations=plan.operations[: place + 1]), outcome
             )
+            if why and self._works_alone(plan.operations[: place + 1]):
+                self._conflicts.add(plan.operations)
+                return False
             if why:
                 self.untested[each] = why
                 self.user.avoided.add(each)
                 return False
+        self._usable.add(plan.operations)
         return True
+
+    def may_run(self, operations: Operations) -> bool:
+        """Return False if operations are known to be unusable, singly or together."""
+        return self.untested.keys().isdisjoint(operations) and operations not in self._conflicts
+
+    def _works_alone(self, operations: Operations) -> bool:
+        """Return whether the last of several edits has been usable without the others."""
+        alone = (*(each for each in operations if each.method != "PATCH"), operations[-1])
+        return alone != operations and alone in self._usable
 
     def substitute(self, plan: OperatorPlan) -> UserOperation | None:
         """Return another value for the last edit, if that is invalid or has no effect.

@@ -42,7 +42,7 @@ from wavetank.programs.serve.faults import faults_for_absent_components
 PlanWithFaults = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
 """A plan, and the faults to inject (None: random ones)."""
 
-MAX_EARLY_FOLLOW_UPS = 16
+MAX_EARLY_FOLLOW_UPS = 12
 """Number of second edits that run before most faults."""
 MAX_SKIPPED_PLANS = 20
 """Number of useless random plans in a row after which no more are drawn."""
@@ -98,6 +98,7 @@ class SearchOrder:
         self._has_upgrade = has_upgrade
         self._is_out_of_time: Callable[[], bool] = lambda: False
         self._tried: set[PlanWithFaults] = set()
+        self._without_faults: set[Operations] = set()
         self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
 
@@ -113,8 +114,7 @@ class SearchOrder:
 
     def omissions(self) -> Iterator[str]:
         """Yield what a pass needs, and :meth:`attempts` has yet to reach."""
-        untested = self._screening.untested.keys()
-        usable = [each for each in self.operations if untested.isdisjoint(each)]
+        usable = [*filter(self._screening.may_run, self.operations)]
         needed = dict.fromkeys(
             _required_operation_category(step) for each in usable for step in each
         )
@@ -224,7 +224,7 @@ class SearchOrder:
         if cluster.leases and UPGRADE_OPERATION not in plan.operations:
             failover = InjectedFault(USER_CATEGORY, "", len(plan.operations), FAILOVER.what)
             faults.insert(INITIAL_FAULTS_PER_CREATE, failover)
-        faults = [] if cluster.is_wrong else faults
+        faults = [] if cluster.is_wrong or plan.operations in self._without_faults else faults
         without = {*self._without, *faults_for_absent_components(cluster.session.plane)}
         self.single_faults[plan.operations] = [f for f in faults if f.what not in without]
 
@@ -259,7 +259,7 @@ class SearchOrder:
                 yield from self._fault_free(seed, other)
 
     def _follow_ups(self, seed: int) -> Iterator[PlanWithFaults]:
-        """Yield second edits after the single edits that have run so far."""
+        """Yield second edits, without faults, after the single edits that have run so far."""
         if not isinstance(self._user, GeneratedUser):
             return
         follow_ups = FollowUpEdits(self._user, self._oracle, seed)
@@ -268,6 +268,7 @@ class SearchOrder:
         for scenario in interleave((same_field, follow_ups.of_other_fields(singles))):
             if scenario.operations not in self.operations:
                 self.scenarios.append(scenario)
+                self._without_faults.add(scenario.operations)
             yield from self._fault_free(seed, scenario)
 
     def _urgent(self, plan: OperatorPlan) -> list[InjectedFault]:

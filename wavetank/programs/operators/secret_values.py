@@ -9,6 +9,7 @@ from typing import Any
 from wavetank.invariants.served.final_state import map_strings
 from wavetank.programs.serve.session import Session
 
+SECRET, FORMER_SECRET = "<secret>", "<former secret>"
 MIN_SECRET_LENGTH = 6
 """Shorter values of Secrets are not concealed, because they would match ordinary words."""
 
@@ -20,17 +21,20 @@ class SecretValues:
         self._session = session
         self._values: set[str] = set()
 
-    def conceal(self, data: Any) -> Any:
-        """Replace the values in a text, or in the strings of JSON data."""
+    def conceal(self, data: Any, former: str = SECRET) -> Any:
+        """Replace the values in a text or JSON data. ``former`` is for those that are gone."""
+        current = set()
         for secret in self._session.plane.objects("Secret"):
             for value in secret.data.values():
                 with suppress(ValueError):
-                    self._values.add(b64decode(value).decode().strip())
+                    current.add(b64decode(value).decode().strip())
+        self._values |= current
         values = sorted(self._values, key=lambda each: (-len(each), each))
 
         def conceal(text: str) -> str:
             for each in values:
-                text = text.replace(each, "<secret>") if len(each) >= MIN_SECRET_LENGTH else text
+                if len(each) >= MIN_SECRET_LENGTH:
+                    text = text.replace(each, SECRET if each in current else former)
             return text
 
         return map_strings(data, conceal)
