@@ -293,8 +293,8 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
         )
         print_result(f"{path}: undecided: {why}")
         return 3
-    if name == UP_TO_DATE_INVARIANT and (edit := hunt.oracle.undecided_edits(plan.operations)):
-        print_result(f"{path}: undecided: {edit.description}")
+    if name == UP_TO_DATE_INVARIANT and (edits := hunt.oracle.undecided_edits(plan.operations)):
+        print_result(f"{path}: undecided: {edits[0].description}")
         return 3
     if hunt.other_violations:
         print_result(f"{path}: undecided: {name} was violated, but not when the run was repeated")
