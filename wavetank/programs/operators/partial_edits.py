@@ -182,7 +182,7 @@ class PartialEdit:
         for gap in self._gaps_in(exact, mutable_part):
             texts = (_as_text(gap, each) for each in (gap.wanted, gap.earlier, gap.found))
             new, old, now = (values_shown(each, self.requested) for each in texts)
-            if new - old - now:
+            if isinstance(gap.wanted, str) and new - old - now:
                 yield (
                     f"different-{kind_of_entry(gap.name)}",
                     f"{gap.name}: {gap.path} has the new value only in a fresh start",
