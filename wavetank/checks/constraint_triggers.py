@@ -24,12 +24,11 @@ from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.manifests.inventory.quotas import QuotaLedger
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.limit_ranger import limit_range_items
-from wavetank.model.apiserver.admission.quota_usage import parse_quota_entries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.identity_cache import memoize_last_call
 
@@ -101,9 +100,11 @@ def observed_triggers(run: Run[Any], about: str, evidence: Sequence[str]) -> lis
     if cause == QUOTA_TRIGGER:
         facts = (each for each in map(facts_of, evidence) if FailureReason.QUOTA in each.reasons)
         names = {name for each in facts for name in each.names}
+        ledger = QuotaLedger(demand.admission)
+        used = ledger.usage_in_status()
         for each in owners:
             missing = max(each.active_replicas - len(demand.pods_of(each)), 1)
-            names.update(_lacking_quota(demand.admission, demand.new_pod(each)[0], missing))
+            names |= ledger.lacking_resources(demand.new_pod(each)[0], missing, used)
         return named_triggers(cause, sorted(names))
 
     def is_own(group: PodGroup) -> bool:
@@ -124,24 +125,13 @@ def _demand_in(plane: ControlPlane) -> PodDemand:
     return PodDemand(stored, stored.of_kind("Node"))
 
 
-def _lacking_quota(admission: AdmissionPolicy, pod: Pod, count: int) -> Iterator[str]:
-    """Yield the resources of all quotas that ``count`` more such pods omit or exceed."""
-    ledger = QuotaLedger(admission)
-    yield from (name for each in ledger.find_rejections([pod]) for name in each.unspecified)
-    for quota in ledger.by_namespace.get(pod.metadata.namespace, ()):
-        used = parse_quota_entries(nested_object(quota.status.rest, "used"))
-        for name, limit in ledger.hard(quota).items():
-            amount = ledger.usage_of(pod).get((key_of(quota), name), 0)
-            if amount and used.get(name, 0) + count * amount > limit:
-                yield name
-
-
 def admission_triggers(manifests: Manifests, workload: Workload) -> list[str]:
     """Return a trigger for each bound of a LimitRange, or quota, that rejects a workload's pod."""
     admission = AdmissionPolicy(manifests)
     meta = ObjectMeta(workload.name, workload.namespace)
     pod = Pod(meta, admission.review(Pod(meta, workload.spec)).spec)
-    names = {f"quota {name}" for name in _lacking_quota(admission, pod, 1)}
+    ledger = QuotaLedger(admission)
+    names = {f"quota {e}" for e in ledger.lacking_resources(pod, 1, ledger.usage_in_status())}
     for limit_range in manifests.of_kind("LimitRange"):
         if limit_range.metadata.namespace == workload.namespace:
             names.update(_violated_bounds(limit_range, pod))

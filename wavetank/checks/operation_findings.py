@@ -12,7 +12,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.constraint_triggers import SCHEDULING_TRIGGER
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER, SCHEDULING_TRIGGER
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
 from wavetank.checks.findings import (
     ManifestFinding,
@@ -389,7 +389,7 @@ def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
         about_nodes=template.about_nodes,
         assumes=template.assumes,
         about=failure.about,
-        triggers=["admission"] if template.type == PODS_REJECTED else failure.triggers,
+        triggers=[ADMISSION_TRIGGER] if template.type == PODS_REJECTED else failure.triggers,
         shown=failure.trace,
         happened=failure.happened,
         blames=_blamed_fields(failure),

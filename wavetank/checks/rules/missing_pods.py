@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -92,7 +93,7 @@ def _check_rejected_job_pods(manifests: Manifests, workload: Workload) -> Iterat
             (f"{workload.title} never runs: the API server rejects its pods",),
             LIMIT_RANGE_ADVICE,
             about=kind_and_key_of(owner),
-            triggers=["admission"],
+            triggers=[ADMISSION_TRIGGER],
             experiment=Experiment(
                 workload_pods_pass_admission,
                 (*governing, owner),

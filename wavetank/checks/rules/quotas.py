@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER
 from wavetank.checks.experiment import (
     MAX_EXPERIMENT_PODS,
     Experiment,
@@ -88,7 +89,7 @@ def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
         (f"the API server rejects {workload.title}: {rejection}",),
         fix_for_rejection(rejection),
         about=kind_and_key_of(pod),
-        triggers=["admission"],
+        triggers=[ADMISSION_TRIGGER],
         experiment=Experiment(workload_pods_pass_admission, (), steps, settings={"edits": (pod,)}),
     )
 

@@ -209,29 +209,16 @@ def _infeasibility_triggers(
     """Yield ``cpu for Deployment shop/web`` and so on. ``names``: kind and key by title."""
     cause = "capacity" if is_capacity_shortage(reasons) else "constraints"
     titles = {title for each in reasons for title in facts_of(each).objects}
-    problem, is_daemon = wanted.problem, reasons[0] in wanted.refused
-    if is_daemon:
-        pods = _refused_daemon_pods(wanted)[wanted.refused.index(reasons[0])]
-        problem, titles = evolve(problem, groups=tuple(pods)), {pods[0].name}
+    problem, daemon_pods = wanted.problem, wanted.refused_pods.get(reasons[0])
+    if daemon_pods:
+        problem, titles = evolve(problem, groups=daemon_pods), {daemon_pods[0].name}
     blocking = blocking_constraints(problem, lambda group: group.name in titles)
     for title in titles:
         suffix = f" for {names.get(title, title)}"
-        general = cause if is_daemon else cause + suffix
+        general = cause if daemon_pods else cause + suffix
         yield from scheduling_triggers(blocking, general, "{}" + suffix)
     if not titles:
         yield cause
-
-
-def _refused_daemon_pods(wanted: PodDemand) -> list[list[PodGroup]]:
-    """Return the pods that each entry of ``wanted.refused`` is about, bound to their nodes."""
-    handled = {(pod.group, node.name) for node in wanted.problem.nodes for pod in node.running}
-    waiting = set(wanted.problem.groups)
-    refused: dict[str, list[PodGroup]] = {}
-    for step in wanted.daemon_steps:
-        bound = evolve(step.group, spec=evolve(step.group.spec, node_name=step.node))
-        if (step.group, step.node) not in handled and bound not in waiting:
-            refused.setdefault(bound.name, []).append(bound)
-    return list(refused.values())
 
 
 FINDING_TYPES = (PLACEMENT_UNDECIDED,)

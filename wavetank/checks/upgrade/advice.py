@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.constraint_triggers import named_triggers
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER, QUOTA_TRIGGER, named_triggers
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
@@ -164,7 +164,7 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
         field_path=path,
         subject=re.sub(r"\[\d+]", "", path),
         triggers=[re.sub(r"\[\d+]", "", each) for each in fields if each and not is_quota]
-        or named_triggers("quota" if is_quota else "admission", facts.names),
+        or named_triggers(QUOTA_TRIGGER if is_quota else ADMISSION_TRIGGER, facts.names),
         fixes=fixes,
         is_conditional=severity is Severity.WARNING,
     )

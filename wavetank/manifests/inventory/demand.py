@@ -78,7 +78,7 @@ class PodDemand:
     - ``strays``: for each pod bound to a node that the input lacks, that node's name. Such pods are
       treated as pending.
     - ``lacking``: each workload with a group of pods that it has yet to create.
-    - ``refused``: the reasons why DaemonSet pods do not fit on their nodes.
+    - ``refused_pods``: the DaemonSet pods that do not fit, bound to their nodes, by the reason.
     - ``creator``: charged with all pods that exist or are admitted.
     - ``rejected``: by title, the workloads and Pods whose pods the API server rejects. These stay
       in the problem, so that a lack of capacity is reported too.
@@ -118,7 +118,7 @@ class PodDemand:
             storage=self.storage,
             admit=self._admit,
         )
-        self.refused: list[str] = []
+        self.refused_pods: dict[str, tuple[PodGroup, ...]] = {}
         self.daemon_steps = [step for each in self.daemons for step in self._daemon_steps(each)]
         if self.daemon_steps:
             self._place_daemons()
@@ -181,6 +181,11 @@ class PodDemand:
         return creator.create_pods(
             obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
         )
+
+    @property
+    def refused(self) -> list[str]:
+        """The reasons why DaemonSet pods do not fit on their nodes."""
+        return list(self.refused_pods)
 
     def new_pod(self, workload: Workload) -> tuple[Pod, str]:
         """Return an admitted pod of the workload's template, and why it is rejected ("" if not).
@@ -354,25 +359,26 @@ class PodDemand:
             for pod in node_state.running
         )
         lowest = min(priorities, default=2**32)
-        refused: dict[str, list[tuple[str, str]]] = defaultdict(list)
+        refused: dict[str, list[tuple[PodGroup, str]]] = defaultdict(list)
         for step in self.daemon_steps:
             group, error = step.group, checker.take((step,))
             if error is None:
                 placed.append(step)
-            elif (
+                continue
+            bound = evolve(group, spec=evolve(group.spec, node_name=step.node))
+            if (
                 group.spec.priority > lowest
                 or affinity_of(group.spec)
                 or hard_spread_constraints(group.spec)
             ):
-                waiting.append(evolve(group, spec=evolve(group.spec, node_name=step.node)))
+                waiting.append(bound)
             else:
-                refused[group.name].append((step.node, error))
+                refused[group.name].append((bound, error))
         self.problem = apply_steps(self.problem, placed, (*self.problem.groups, *waiting))
-        self.refused = [
-            f"the pods of {name} must run on "
-            f"{format_names([node for node, _ in failures], 'more nodes')}, but {failures[0][1]}"
-            for name, failures in refused.items()
-        ]
+        for name, failures in refused.items():
+            pods, errors = zip(*failures, strict=True)
+            nodes = format_names([each.spec.node_name for each in pods], "more nodes")
+            self.refused_pods[f"the pods of {name} must run on {nodes}, but {errors[0]}"] = pods
 
 
 def _with_hostname(node: Node) -> Node:

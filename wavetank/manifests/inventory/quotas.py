@@ -3,7 +3,7 @@
 The model decides what an object uses, which scopes it is in and whether it fits
 (``model/apiserver/admission/quota_usage.py`` and ``quota.py``). This module only sums usage, as the
 quota controller does, and finds by bisection how many equal objects fit. A quota's ``status`` in
-the input is ignored.
+the input is not charged.
 """
 
 from __future__ import annotations
@@ -185,12 +185,43 @@ class QuotaLedger:
             admitted, message, quota, exceeded, unspecified, self.total_of(objects)
         )
 
-    def _evaluate(self, quota: Any, obj: Any, change: QuotaUsage) -> str:
-        """Return the model's reason for rejecting the object, given the quota's present usage."""
-        key = key_of(quota)
+    def lacking_resources(
+        self, obj: Any, count: int = 1, change: QuotaUsage = NO_USAGE
+    ) -> set[str]:
+        """Return every resource of a quota that ``count`` such objects omit or exceed.
+
+        A rejection names only the first obstacle, so each resource is evaluated separately.
+        ``change`` is added to the charged usage.
+        """
+        pending = Counter(change)
+        pending.update(self.total_of([obj], count - 1))
+        return {
+            name
+            for quota in self.by_namespace.get(obj.metadata.namespace, ())
+            for name in self.hard(quota)
+            if self._evaluate(quota, obj, pending, only=name)
+        }
+
+    def usage_in_status(self) -> QuotaUsage:
+        """Return the usage that the quotas' status reports, which is not charged."""
+        return {
+            (key_of(quota), name): amount
+            for quotas in self.by_namespace.values()
+            for quota in quotas
+            for name, amount in quota_usage.parse_quota_entries(
+                nested_object(quota.status.rest, "used")
+            ).items()
+        }
+
+    def _evaluate(self, quota: Any, obj: Any, change: QuotaUsage, only: str = "") -> str:
+        """Return the model's reason for rejecting the object, given the quota's present usage.
+
+        ``only``: the one resource of the quota to enforce, or "" for all.
+        """
+        key, hard = key_of(quota), nested_object(quota.spec.rest, "hard")
         used = {n: self._used[key, n] + change.get((key, n), 0) for n in self._hard[key]}
         status = {
-            "hard": nested_object(quota.spec.rest, "hard"),
+            "hard": FrozenMap({only: hard[only]}) if only else hard,
             "used": quota_usage.format_quota_entries(used),
         }
         stored = evolve(quota, status=evolve(quota.status, rest=FrozenMap(status)))
