@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 
 def format_count(number: int, thing: str, things: str = "") -> str:
@@ -14,6 +14,11 @@ def join_first(names: Sequence[str], limit: int = 3, separator: str = ", ") -> s
     """Join up to ``limit`` names, and count the others."""
     more = f" and {len(names) - limit:,} more" if len(names) > limit else ""
     return separator.join(names[:limit]) + more
+
+
+def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
+    """Join up to ``most`` distinct names, as in ``a, b, c, d and 7 more``."""
+    return join_first(list(dict.fromkeys(names)), most)
 
 
 def plural_of(kind: str) -> str:

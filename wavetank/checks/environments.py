@@ -12,7 +12,6 @@ from pathlib import Path
 from attrs import evolve
 
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
-from wavetank.checks.comparison.scope import format_first_names
 from wavetank.checks.deployer_annotations import with_deployer_findings
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
@@ -27,7 +26,7 @@ from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.confinement import Confinement
@@ -253,7 +252,7 @@ def merge_results(
     names_by_gap: dict[str, list[str]] = {}
     for name, each in with_content:
         names_by_gap.setdefault(each.not_hunted, []).append(name)
-    gaps = [f"{format_first_names(names)}: {why}" for why, names in names_by_gap.items() if why]
+    gaps = [f"{abbreviate_names(names)}: {why}" for why, names in names_by_gap.items() if why]
     if describe_unchecked_input(manifests):
         gaps.append(why_not_simulated(manifests))
     hunts, operations = [each.result for each in parts], [each.days for each in parts]

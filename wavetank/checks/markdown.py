@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.comparison.scope import count_by_severity, format_first_names
+from wavetank.checks.comparison.scope import count_by_severity
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
 from wavetank.checks.formats import ReportEntry, report_entries
@@ -13,7 +13,7 @@ from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import describe_acceptances, format_scope, pass_verdict_caveats
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.core.support.log_commands import escape_log_commands
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.origins import format_location
 
 MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
@@ -68,7 +68,7 @@ def _format_one_line(entries: Sequence[ReportEntry]) -> str:
 
     A note shows its explanation, since the headline would state as a fact what it only suspects.
     """
-    first, names = entries[0], format_first_names([each.about for each in entries if each.about])
+    first, names = entries[0], abbreviate_names([each.about for each in entries if each.about])
     if first.weight is not Severity.NOTE or not first.story:
         return f"- {_format_heading(first)}" + f": {_escape_markdown(names)}" * bool(names)
     if routine := ROUTINE_NOTES.get(finding_type(first.name).id):
@@ -99,7 +99,7 @@ def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
     if rest := entries[MAX_PER_TYPE:]:
         yield (
             f"- And {len(rest):,} more: "
-            f"{_escape_markdown(format_first_names([each.about for each in rest]))}"
+            f"{_escape_markdown(abbreviate_names([each.about for each in rest]))}"
         )
     if has_same_fix:
         yield from ("", fixes[0])

@@ -6,9 +6,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.checks.comparison.scope import format_first_names
 from wavetank.checks.runner import CheckResult
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.custom_pods import find_pod_field
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
@@ -42,7 +41,7 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
         name = f"{each.type.id} for {each.about}" if each.about else each.type.id
         by_reason.setdefault(each.accepted_because, []).append(name)
     for reason, names in by_reason.items():
-        yield "accepted", format_first_names(names) + f" ({reason})" * bool(reason)
+        yield "accepted", abbreviate_names(names) + f" ({reason})" * bool(reason)
     yield from (("accepted, but not found", each) for each in checked.unused_acceptances)
 
 

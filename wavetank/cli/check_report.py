@@ -8,7 +8,6 @@ from pathlib import Path
 
 from attrs import define
 
-from wavetank.checks.comparison.scope import format_first_names
 from wavetank.checks.findings import (
     ManifestFinding,
     Severity,
@@ -31,7 +30,7 @@ from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_lin
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import facts_of
 from wavetank.manifests.inventory.nodes import describe_generated_nodes
 from wavetank.manifests.origins import format_location
@@ -214,7 +213,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     manifests, days = checked.manifests, checked.days
     if len(names := checked.environments) > 1 and (is_verbose() or not checked.change):
         yield (
-            f"checked separately: {', '.join(names) if is_verbose() else format_first_names(names)}"
+            f"checked separately: {', '.join(names) if is_verbose() else abbreviate_names(names)}"
         )
     if is_verbose():
         yield from format_skipped(manifests, SEPARATELY_SIMULATED_KINDS)

@@ -21,7 +21,7 @@ from wavetank.checks.whatif.questions import (
     resolve_question,
     validate_question,
 )
-from wavetank.checks.whatif.result import ScheduleStep, WhatIfResult, abbreviate_names
+from wavetank.checks.whatif.result import ScheduleStep, WhatIfResult
 from wavetank.checks.whatif.simulation import CannotRun
 from wavetank.checks.whatif.time_estimate import TooSlow
 from wavetank.cli.options import (
@@ -40,7 +40,7 @@ from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deadlines import deadline
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.saving import save_traces
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import MANIFEST_SUFFIXES

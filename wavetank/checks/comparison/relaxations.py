@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from wavetank.checks.comparison.pairing import release_directory
-from wavetank.checks.comparison.scope import format_first_names
+from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests.repository import Release, Repository
 from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES
 from wavetank.manifests.repository.setup_steps import HELM_RELEASE_PSEUDO_KIND
@@ -60,7 +60,7 @@ def _separated_releases(old: Repository, new: Repository) -> Iterator[str]:
     for each in old.environments:
         names = remaining & {release.name for release in each.releases if release.documents}
         if names and not any(names <= group for group in groups):
-            yield f"{format_first_names(sorted(names))} no longer all run in one cluster"
+            yield f"{abbreviate_names(sorted(names))} no longer all run in one cluster"
 
 
 def _new_samples(old: Repository, new: Repository) -> Iterator[str]:

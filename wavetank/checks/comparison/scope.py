@@ -8,11 +8,8 @@ from typing import Any
 from attrs import asdict, frozen
 
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.invariants.plurals import format_count, join_first
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.unread import UnreadInput, UnreadReason
-
-MAX_NAMES = 3
-"""The most names that one line of the report lists."""
 
 MAX_SETTINGS = 20
 """The most settings of a change that the report lists, one on each line."""
@@ -110,14 +107,14 @@ class ChangeScope:
         """Yield a label and a statement for each part of a report."""
         yield "compared with", self.base
         objects = ("added", self.added), ("edited", self.edited), ("removed", self.removed)
-        if listed := [(verb, format_first_names(names)) for verb, names in objects if names]:
+        if listed := [(verb, abbreviate_names(names)) for verb, names in objects if names]:
             yield from listed
-            yield "releases", format_first_names(self.releases)
+            yield "releases", abbreviate_names(self.releases)
             if environments := ["the input" if each == "." else each for each in self.environments]:
-                yield "static checks", f"both versions of {format_first_names(environments)}"
+                yield "static checks", f"both versions of {abbreviate_names(environments)}"
             workloads = format_count(len(self.simulated), "workload")
             description = (
-                f"the upgrade, with {workloads} ({format_first_names(self.simulated)})"
+                f"the upgrade, with {workloads} ({abbreviate_names(self.simulated)})"
                 if self.simulated
                 else "no workload"
             )
@@ -140,14 +137,14 @@ class ChangeScope:
             ("not read, and not changed", [e.title for e in unread if e not in invalid]),
         ):
             if names:
-                yield label, format_first_names(names)
+                yield label, abbreviate_names(names)
         for label, findings in (
             ("resolved", self.resolved),
             ("already in the base", self.existing),
         ):
             if counts := ", ".join(count_by_severity([each.weight for each in findings])):
                 ranked = sorted(findings, key=lambda each: each.weight.rank)
-                yield label, f"{counts} ({format_first_names([each.type.id for each in ranked])})"
+                yield label, f"{counts} ({abbreviate_names([each.type.id for each in ranked])})"
         for label, entries in (
             ("new assumption", self.relaxations),
             ("new, and not in effect", self.not_in_effect),
@@ -166,8 +163,3 @@ def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Itera
             yield format_count(
                 count, adjective + severity.label + " result" * (not severity.is_decided)
             )
-
-
-def format_first_names(names: Sequence[str]) -> str:
-    """Return the first few distinct names, and the number of the others."""
-    return join_first(list(dict.fromkeys(names)), MAX_NAMES)

@@ -8,8 +8,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.checks.comparison.scope import format_first_names
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 
 NEVER_TRIED = "three operations at once, or a failure during an operation"
 
@@ -55,7 +54,7 @@ class TimelineScope:
                 yield omission, list(filter(None, names))
 
     def _not_tried(self) -> list[str]:
-        found = [e.value.format(format_first_names(n)) for e, n in self._names_by_omission()]
+        found = [e.value.format(abbreviate_names(n)) for e, n in self._names_by_omission()]
         return [*found, NEVER_TRIED] if self.played or not found else found
 
     def describe(self) -> str:

@@ -30,9 +30,9 @@ from wavetank.checks.whatif.problems import (
     find_unmanaged_evictions,
     has_succeeded,
 )
-from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
+from wavetank.checks.whatif.result import ScheduleStep
 from wavetank.checks.whatif.time_estimate import TimeEstimate
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.api.meta import key_of
 

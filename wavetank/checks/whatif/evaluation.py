@@ -23,11 +23,10 @@ from wavetank.checks.whatif.result import (
     ScheduleStep,
     SimulationProgress,
     WhatIfResult,
-    abbreviate_names,
 )
 from wavetank.checks.whatif.simulation import SimulatedCluster
 from wavetank.checks.whatif.trace_recording import record_trace
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumptions import ASSUME_BARE_PODS_RESCHEDULED
 from wavetank.manifests.inventory.devices import list_missing_dra_inputs
 from wavetank.manifests.inventory.pod_index import Owner

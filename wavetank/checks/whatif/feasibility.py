@@ -9,7 +9,6 @@ from time import monotonic
 
 from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.result import abbreviate_names
 from wavetank.core.models import custom_scheduler_plugins
 from wavetank.invariants.feasibility import (
     Feasible,
@@ -20,7 +19,7 @@ from wavetank.invariants.feasibility import (
     check_node_loss,
     decide_feasibility,
 )
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumptions import has_stricter_replacement
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve

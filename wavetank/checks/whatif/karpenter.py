@@ -16,9 +16,9 @@ from attrs import frozen
 
 from wavetank.checks.whatif.node_operations import add_node, daemon_pods_for
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
+from wavetank.checks.whatif.result import ScheduleStep
 from wavetank.invariants.feasibility.problem import node_affinity_terms
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import (
     FailureReason,
     attach_facts,

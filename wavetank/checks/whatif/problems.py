@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.result import Blocker, ScheduleStep, abbreviate_names
-from wavetank.invariants.plurals import format_count
+from wavetank.checks.whatif.result import Blocker, ScheduleStep
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,

@@ -12,8 +12,8 @@ from attrs import frozen
 from wavetank.checks.whatif import drains, node_loss, scaling
 from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.result import abbreviate_names
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests.inventory.budgets import KINDS_WITHOUT_SCALE
 from wavetank.manifests.inventory.new_pods import MAX_NEW_PODS
 from wavetank.manifests.inventory.pod_index import Owner

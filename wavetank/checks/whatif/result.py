@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from attrs import define, field, frozen
 
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.plurals import format_count, join_first
+from wavetank.invariants.plurals import format_count
 
 STEP_MESSAGE_TEMPLATES = {
     "cordon": "{node} is cordoned",
@@ -128,8 +127,3 @@ class WhatIfResult:
     def verdict(self) -> str:
         """``works``, ``fails`` or ``undecided``."""
         return "fails" if self.problems else "undecided" if self.undecided else "works"
-
-
-def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
-    """Join up to ``most`` distinct names, as in ``a, b, c, d and 7 more``."""
-    return join_first(list(dict.fromkeys(names)), most)
