@@ -4,12 +4,14 @@ import json
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.small_inputs import (
     as_text,
     behaviour_annotations,
     budget,
+    claim,
     container,
     findings,
     job,
@@ -18,11 +20,16 @@ from tests.checks.small_inputs import (
     service,
     workload,
 )
+from tests.checks.timeline_inputs import apart, cron_job, server
+from wavetank.checks.acceptance import Acceptance
+from wavetank.checks.call_graph import merge_similar_findings
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
 
 HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
+STARVES = "cronjob-starves-workload"
 NETWORKING = {"apiVersion": "networking.k8s.io/v1"}
 
 
@@ -143,10 +150,15 @@ CASES = [
     ("ingress-backend-missing", routed_to(81), routed_to(81, 82), "Service default/web port 82"),
     ("called-port-missing", calling(81), calling(81, 82), "web:82"),
     ("network-policy-blocks-dns", without_dns("a"), without_dns("a", "b"), "Deployment default/b"),
-    ("service-unreachable", closed(81), closed(81, 82), "Service default/web port 82"),
+    (
+        "service-unreachable",
+        closed(81),
+        closed(81, 82),
+        "Service default/web port 82 from any client",
+    ),
     ("host-port-conflict", on_host(81), on_host(81, 82), "port 82 of DaemonSet default/a"),
     ("container-port-conflict", sharing(81), sharing(81, 82), "port 82"),
-    ("duplicate-key", repeating("host"), repeating("host", "port"), "port"),
+    ("duplicate-key", repeating("host"), repeating("host", "port"), "data.port"),
     (
         "rollout-outage",
         rolled_out(type="Recreate"),
@@ -279,7 +291,12 @@ SHORTAGES = [
         "quota {}",
         "quota",
     ),
-    ("pods-rejected", growing([LIMITS], "2", "2Gi"), "admission max {}", "admission"),
+    (
+        "pods-rejected",
+        growing([LIMITS], "2", "2Gi"),
+        "admission max {} in container main",
+        "admission",
+    ),
     (
         "pods-rejected",
         growing(QUOTAS, "3", "3Gi", build=job, cron={}),
@@ -367,6 +384,344 @@ def test_stuck_pair_of_operations_names_the_resource(check, capsys):
     assert "scale then rollout quota pods" in stuck()[0]
     pairs = "rollout then scale, scale then rollout"
     assert not stuck(f"--accept=overlapping-operations-stuck={WEB}#{pairs}")
+
+
+def limit_range(kind="Container", **bounds):
+    return obj("LimitRange", kind.lower(), spec={"limits": [{"type": kind, **bounds}]})
+
+
+def limited(**cpus):
+    return workload(*(container(n, resources={"limits": {"cpu": c}}) for n, c in cpus.items()))
+
+
+def requesting(**requests):
+    defaults = limit_range(default={"cpu": "1", "memory": "1Gi"})
+    return [defaults, workload(container(resources={"requests": requests}))]
+
+
+def storing(**sizes):
+    claims = [claim(name) for name in sizes]
+    for each, size in zip(claims, sizes.values(), strict=True):
+        each["spec"]["resources"]["requests"]["storage"] = size
+    database = workload(kind="StatefulSet", volumeClaimTemplates=claims)
+    return [limit_range("PersistentVolumeClaim", max={"storage": "2Gi"}), database]
+
+
+def privileged(*names):
+    namespace = obj("Namespace", "default")
+    namespace["metadata"]["labels"] = {"pod-security.kubernetes.io/enforce": "baseline"}
+    return [namespace, *with_containers(names, securityContext={"privileged": True})]
+
+
+def scheduled(cpu="100m", **pod):
+    return [A, job(container(cpu=cpu), pod=pod, cron={})]
+
+
+def scaled_on_cpu(*names):
+    return [SCALER | {"apiVersion": "autoscaling/v2"}, *with_containers(names)]
+
+
+def guarded(kind="ClusterIP", **rule):
+    return [workload(), service(type=kind), policy(ingress=[rule])]
+
+
+def with_jobs(*names):
+    jobs = [job(app="web", cron={}) | {"metadata": {"name": name}} for name in names]
+    return [workload(replicas=2), budget(maxUnavailable=1), *jobs]
+
+
+def overdue(**spec):
+    sleeper = container(command=["sleep", "100"])
+    return [job(sleeper, pod={"activeDeadlineSeconds": 50}, **spec)]
+
+
+def served(name="web", **fields):
+    return [workload(container(**fields), name=name, replicas=2), service(name, {"app": name})]
+
+
+def labelled_twice(*places):
+    text = as_text([workload()]).replace("{", "{\n")
+    for each in places:
+        text = text.replace(f'"{each}": {{', f'"{each}": {{"app": "x",')
+    return text
+
+
+def validated_by(*names):
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"]}
+    hook = {
+        "rules": [rule | {"resources": ["pods"]}],
+        "clientConfig": {"service": {"namespace": "default", "name": "web", "port": 80}},
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+    }
+    hooks = [hook | {"name": f"{name}.example.com"} for name in names]
+    configuration = obj("ValidatingWebhookConfiguration", "hooks", webhooks=hooks)
+    return [*served(), configuration | {"apiVersion": "admissionregistration.k8s.io/v1"}]
+
+
+def versioned(*keys):
+    return [workload(replicas=0), service(selector=dict.fromkeys(keys, "1.2.3"))]
+
+
+def failing(reason):
+    status = {"name": "main", "restartCount": 3, "state": {"waiting": {"reason": reason}}}
+    spec = {"containers": [container()], "nodeName": "a"}
+    return [A, obj("Pod", "web", spec=spec, status={"containerStatuses": [status]})]
+
+
+def on_each_node(**pod):
+    ports = [] if pod else [{"containerPort": 80, "hostPort": 80}]
+    return [workload(container(ports=ports), replicas=2, pod=pod)]
+
+
+def blue_green(cpu, memory):
+    strategy = {"blueGreen": {"activeService": "web"}}
+    rollout = sized(cpu, memory, replicas=2, strategy=strategy)
+    return [*QUOTAS, service(), rollout | {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout"}]
+
+
+MAX_CPU = limit_range(max={"cpu": "1"})
+SSD = {"nodeSelector": {"disk": "ssd"}}
+TAINTED = node("a", taints=[{"key": "gpu", "effect": "NoSchedule"}])
+SLEEPS = {"lifecycle": {"preStop": {"sleep": {"seconds": 10}}}}
+PROBED = {"readinessProbe": {"tcpSocket": {"port": 80}}}
+AS_ROOT = {"securityContext": {"runAsNonRoot": True, "runAsUser": 0}}
+
+# As in CASES, followed by the trigger that earlier versions wrote for the input with both causes.
+REFINED = [
+    (
+        "pods-rejected",
+        [MAX_CPU, limited(a="2", b="1")],
+        [MAX_CPU, limited(a="2", b="2")],
+        "admission max cpu in container b",
+        "admission max cpu",
+    ),
+    (
+        "pods-rejected",
+        [MAX_CPU, limited(a="2")],
+        [MAX_CPU, limit_range("Pod", max={"cpu": "1"}), limited(a="2")],
+        "admission max cpu in pod",
+        "admission max cpu",
+    ),
+    (
+        "pods-rejected",
+        requesting(cpu="2"),
+        requesting(cpu="2", memory="2Gi"),
+        "admission default memory in container main",
+        "spec.containers[].resources.requests",
+    ),
+    (
+        "pods-rejected",
+        storing(data="3Gi", logs="1Gi"),
+        storing(data="3Gi", logs="3Gi"),
+        "admission max storage in claim logs",
+        "admission",
+    ),
+    (
+        "pods-rejected",
+        privileged("a"),
+        privileged("a", "b"),
+        "privileged in container b",
+        "privileged",
+    ),
+    (
+        "pods-rejected",
+        privileged("a"),
+        [*privileged("a"), limit_range("Pod", max={"cpu": "1"})],
+        "admission max cpu in pod",
+        "",
+    ),
+    (
+        "quota-rejects-pods",
+        [quota("cpu", "2"), *with_containers("a")],
+        [quota("cpu", "2"), *with_containers("ab")],
+        "cpu in container b",
+        "cpu",
+    ),
+    ("no-eligible-node", scheduled(**SSD), scheduled("3", **SSD), "scheduling cpu", ""),
+    (
+        "no-eligible-node",
+        [A, workload(kind="DaemonSet", pod=SSD)],
+        [TAINTED, workload(container(cpu="3"), kind="DaemonSet", pod=SSD)],
+        "scheduling taint",
+        "",
+    ),
+    (
+        "hpa-metric-unavailable",
+        scaled_on_cpu("a"),
+        scaled_on_cpu("a", "b"),
+        "cpu in container b",
+        "cpu",
+    ),
+    (
+        "service-unreachable",
+        guarded("NodePort", **{"from": [{"podSelector": {}}]}),
+        guarded("NodePort", ports=[{"port": 81}]),
+        "Service default/web port 80 from any client",
+        "Service default/web port 80",
+    ),
+    ("pdb-selects-job-pods", with_jobs("a"), with_jobs("a", "b"), "CronJob default/b", ""),
+    (
+        "job-deadline-too-short",
+        overdue(),
+        overdue(activeDeadlineSeconds=60),
+        "spec.activeDeadlineSeconds",
+        "",
+    ),
+    (
+        "container-refused",
+        with_containers("a", image="A B"),
+        with_containers("a", image="A B", **AS_ROOT),
+        "container a securityContext",
+        "",
+    ),
+    ("rollout-drops-requests", served(**SLEEPS), served(), "early exit", "shutdown"),
+    ("rollout-drops-requests", served(**PROBED), served(), "early readiness", "shutdown"),
+    (
+        "duplicate-key",
+        labelled_twice("labels"),
+        labelled_twice("labels", "matchLabels"),
+        "spec.selector.matchLabels.app",
+        "app",
+    ),
+    ("webhook-deadlock", validated_by("a"), validated_by("a", "b"), "webhook b.example.com", ""),
+    (
+        "version-label-breaks-upgrade",
+        versioned("chart"),
+        versioned("chart", "version"),
+        "version in spec.selector",
+        "spec.selector",
+    ),
+    (
+        "containers-failing",
+        failing("ImagePullBackOff"),
+        failing("CrashLoopBackOff"),
+        "container main CrashLoopBackOff",
+        "main",
+    ),
+    (
+        "rollout-needs-spare-node",
+        on_each_node(),
+        on_each_node(**apart("web")),
+        "podAntiAffinity",
+        "",
+    ),
+    (
+        "surge-does-not-fit",
+        blue_green("600m", "1Mi"),
+        blue_green("600m", "600Mi"),
+        "quota memory",
+        "",
+    ),
+]
+
+
+@pytest.mark.parametrize(("type_id", "old", "new", "trigger", "earlier"), REFINED)
+def test_second_cause_is_new_unless_an_earlier_entry_covers_it(
+    check, type_id, old, new, trigger, earlier
+):
+    check(old, "--write-accepted")
+    assert type_id in Path(".wavetank.yaml").read_text()
+    assert not triggers_of(type_id, check(old))
+    assert triggers_of(type_id, check(new)) == [trigger]
+    entry = {"id": type_id} | ({"trigger": earlier} if earlier else {})
+    write_files({".wavetank.yaml": json.dumps({"version": 3, "accept": [entry]})})
+    assert not triggers_of(type_id, check(new))
+
+
+def test_objects_do_not_share_their_triggers():
+    def found(name, port, severity=Severity.WARNING):
+        about = f"Service default/{name}"
+        return None, ManifestFinding(
+            "duplicate-key", ("",), "", severity, about=about, subject=port
+        )
+
+    merged = merge_similar_findings(
+        [found("a", "x"), found("b", "y"), found("c", "x"), found("b", "z", Severity.NOTE)]
+    )
+    assert [(each.about[-1], each.others, each.triggers, each.weight) for each in merged] == [
+        ("a", ("Service default/c",), {"x"}, Severity.WARNING),
+        ("b", (), {"y"}, Severity.WARNING),
+        ("b", (), {"z"}, Severity.NOTE),
+    ]
+
+
+def test_closed_port_under_one_policy_is_not_accepted_for_another(check):
+    def closed_by(**ports):
+        """Each port reaches one workload, whose policy closes it."""
+        objects = [
+            service(ports=[{"name": n, "port": p, "targetPort": n} for n, p in ports.items()])
+        ]
+        for name, port in ports.items():
+            pods = workload(container(ports=[{"name": name, "containerPort": port}]), name=name)
+            pods["spec"]["template"]["metadata"]["labels"]["tier"] = "web"
+            selector = {"matchLabels": {"app": name}}
+            objects += pods, policy(podSelector=selector) | {"metadata": {"name": name}}
+        objects[0]["spec"]["selector"] = {"tier": "web"}
+        return objects
+
+    check(closed_by(a=81, b=82), "--write-accepted")
+    entries = yaml.safe_load(Path(".wavetank.yaml").read_text())["accept"]
+    assert [(e["object"], e["trigger"]) for e in entries if e["id"] == "service-unreachable"] == [
+        ("NetworkPolicy default/a", "Service default/web port 81 from any client"),
+        ("NetworkPolicy default/b", "Service default/web port 82 from any client"),
+    ]
+    assert len(triggers_of("service-unreachable", check(closed_by(a=82, b=81)))) == 2
+
+
+def test_accepted_error_hides_no_warning_and_a_warning_in_the_base_no_error(check):
+    def caller(name):
+        return workload(container(env=[{"name": "API_URL", "value": "http://a:80"}]), name=name)
+
+    only_https, a, b = without_dns("a", "b")
+    common = [only_https, a, service("a", {"app": "a"}), caller("c")]
+    dns = "network-policy-blocks-dns"
+    git("init", "-b", "main")
+    commit({"all.yaml": as_text([*common, b])})
+    (found,) = (e for e in check([*common, caller("b")], "--base=main") if e["id"] == dns)
+    assert "but not: Deployment default/b" in json.dumps(found)
+    check(common, "--write-accepted")
+    assert triggers_of(dns, check([*common, b])) == ["Deployment default/b"]
+
+
+def test_new_first_workload_of_a_merged_finding_changes_no_other_id(check):
+    check(served(), "--write-accepted")
+    (found,) = (e for e in check([*served(), *served("api")]) if "drops" in e["id"])
+    assert (found["about"], found["also_affects"]) == ("Service default/api", [])
+
+
+def test_trigger_may_contain_the_separator():
+    entry = Acceptance("duplicate-key", trigger="a, b, c")
+    assert all(map(entry.has_trigger, ("a, b", "c")))
+    assert not entry.has_trigger("a, c")
+
+
+def test_cause_without_a_name_accepts_no_other(check):
+    pinned = workload(container(cpu="3"), pod={"nodeName": "a"})
+    assert triggers_of("pod-churn", check([A, pinned])) == ["other"]
+
+
+def test_overlapping_budgets_hide_no_other_stuck_drain(check):
+    second = budget(maxUnavailable=1) | {"metadata": {"name": "second"}}
+    overlapping = [workload(replicas=2), budget(maxUnavailable=1), second]
+    full = [workload(container(cpu="900m"), name="db", replicas=4), budget("db", maxUnavailable=1)]
+    assert triggers_of("drain-stuck", check([A, B, *full, *overlapping])) == [""]
+
+
+def test_starved_workload_has_a_trigger_for_each_cron_job_and_resource(check, capsys):
+    def starved(objects, *flags):
+        write_files({"all.yaml": as_text([*server("web"), *objects])})
+        main(["check", "all.yaml", "--format=json", "--no-save", "--steps=1", "--strict", *flags])
+        return triggers_of(STARVES, json.loads(capsys.readouterr().out)["causes"])
+
+    (report,) = cron_job("0 * * * *", "sleep 14400", "200m")
+    (small,) = cron_job("0 * * * *", "sleep 14400", "1m", concurrencyPolicy="Forbid")
+    small["metadata"]["name"] = "small"
+    cpu = quota("requests.cpu", "801m")
+    assert not starved([report, cpu], "--write-accepted")
+    assert starved([report, quota("pods", "5")]) == ["CronJob default/report quota pods"]
+    assert starved([report, small, cpu]) == ["CronJob default/small quota requests.cpu"]
+    assert not starved([report, small, cpu], f"--accept={STARVES}={WEB}#CronJob default/report")
 
 
 def test_restart_by_a_probe_has_its_own_trigger():

@@ -16,7 +16,7 @@ from wavetank.checks.findings import (
     covering_triggers,
     describe_similar_objects,
 )
-from wavetank.checks.locations import ObjectIndex, object_index
+from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, ObjectIndex, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.core.support.errors import did_you_mean, truncate_name
 from wavetank.manifests import Manifests
@@ -83,8 +83,12 @@ class Acceptance:
 
     def has_trigger(self, trigger: str) -> bool:
         """Return whether it lists this trigger or a broader one, or accepts all."""
-        listed = {self.trigger, *self.trigger.split(TRIGGER_SEPARATOR)}
-        return not self.trigger or not listed.isdisjoint(covering_triggers(trigger))
+        listed = _delimited(self.trigger)  # not split, since a trigger may contain the separator
+        return not self.trigger or any(_delimited(e) in listed for e in covering_triggers(trigger))
+
+
+def _delimited(text: str) -> str:
+    return f"{TRIGGER_SEPARATOR}{text}{TRIGGER_SEPARATOR}"
 
 
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
@@ -171,7 +175,19 @@ def _matches(acceptance: Acceptance, finding: ManifestFinding, index: ObjectInde
     names = [index.subject_name(finding), *finding.others]
     objects = [obj for obj in map(index.named, names) if obj is not None]
     objects += [each for obj in objects for each in index.workloads_behind(obj)]
-    return any(acceptance.covers(finding, e) for e in (*names, *map(kind_and_key_of, objects)))
+    titles = (title for name in names for title in _titles_of(finding, name, index))
+    return any(acceptance.covers(finding, e) for e in (*titles, *map(kind_and_key_of, objects)))
+
+
+def _titles_of(finding: ManifestFinding, name: str, index: ObjectIndex) -> list[str]:
+    """Return the names under which one of a finding's objects can be accepted.
+
+    A merged finding names its first workload by a Service. That id holds if another comes first.
+    """
+    if (obj := index.named(name)) is None:
+        return [name]
+    is_merged = name in finding.others and finding.type.id in WORKLOAD_FIELDS_BY_FINDING
+    return [name, kind_and_key_of(obj), *(index.services_selecting(obj) if is_merged else ())]
 
 
 def _is_accepted(
@@ -184,7 +200,7 @@ def _is_accepted(
 
     obj = index.named(name)
     selected = [kind_and_key_of(each) for each in index.workloads_behind(obj)]
-    titles = (name,) if obj is None else (name, kind_and_key_of(obj))
+    titles = _titles_of(finding, name, index)
     return any(map(is_covered, titles)) or (bool(selected) and all(map(is_covered, selected)))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from attrs import evolve
@@ -143,18 +143,39 @@ def report_failed_call(
 def merge_similar_findings(
     found: Iterable[tuple[Any, ManifestFinding]],
 ) -> Iterator[ManifestFinding]:
-    """Yield the most severe finding of each key, with the other objects and triggers."""
-    groups: dict[Any, list[ManifestFinding]] = {}
+    """Merge the findings of each key: first the triggers of an object, and then the objects.
+
+    Objects are merged only if they have the same triggers, so that a finding has each of its
+    triggers for each of its objects.
+    """
+    by_object: dict[tuple[str, Any, str], list[ManifestFinding]] = {}
     for key, finding in found:
-        groups.setdefault((finding.name, key), []).append(finding)
-    for group in groups.values():
-        most_severe = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
+        by_object.setdefault((finding.name, key, finding.about), []).append(finding)
+    by_triggers: dict[Hashable, list[ManifestFinding]] = {}
+    for (name, key, _), group in by_object.items():
+        for finding in _merge_triggers(group):
+            by_triggers.setdefault((name, key, finding.triggers), []).append(finding)
+    for group in by_triggers.values():
+        most_severe = min(group, key=lambda each: (each.weight.rank, each.about))
         others = sorted({each.about for each in group} - {most_severe.about})
-        triggers = {t for e in group if e.weight is most_severe.weight for t in e.all_triggers}
-        further = sorted(triggers.difference(most_severe.all_triggers))
-        remark = (f"also applies to {format_names(further)}",) if further else ()
-        story = (*most_severe.story, *remark, *describe_similar_objects(others))
-        yield evolve(most_severe, story=story, triggers=triggers - {""})
+        yield evolve(most_severe, story=(*most_severe.story, *describe_similar_objects(others)))
+
+
+def _merge_triggers(findings: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
+    """Yield one finding for each severity, with the triggers that no more severe one has."""
+    reported: set[str] = set()
+    for severity in Severity:
+        group = [
+            each
+            for each in findings
+            if each.weight is severity and not reported.issuperset(each.all_triggers)
+        ]
+        if group:
+            triggers = {text for each in group for text in each.all_triggers} - reported
+            reported |= triggers
+            further = sorted(triggers.difference(group[0].all_triggers))
+            remark = (f"also applies to {format_names(further)}",) if further else ()
+            yield evolve(group[0], story=(*group[0].story, *remark), triggers=triggers - {""})
 
 
 def _call_experiment(

@@ -7,6 +7,7 @@ that accepting one hides no other, and removing one does not make another look n
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import combinations
 from typing import Any
 
@@ -23,16 +24,24 @@ from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.manifests.inventory.quotas import QuotaLedger
 from wavetank.manifests.inventory.workloads import Workload
-from wavetank.model.api.json_mapping import freeze
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.selectors import matches
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.limit_ranger import limit_range_items
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.stateful_set.claims import build_pod_claims
 from wavetank.model.identity_cache import memoize_last_call
 
 ADMISSION_TRIGGER, QUOTA_TRIGGER, SCHEDULING_TRIGGER = "admission", "quota", "scheduling"
+
+DEFAULT_LIMIT = "default"
+"""Begins the name of an obstacle that is a LimitRange's default limit, below the request."""
+
+UNKNOWN_CAUSE = "other"
+"""The trigger of a cause without a name. An entry with no trigger would accept every cause."""
 
 SOLVER_WORK = 5.0
 """The solver's limit for one finding. It counts work, so that no id depends on the clock."""
@@ -90,6 +99,12 @@ def scheduling_triggers(
     return triggers or [general]
 
 
+def observed_causes(run: Run[Any], about: str, evidence: Sequence[str]) -> list[str]:
+    """Return all that a workload's missing pods wait for at the end of a run; never []."""
+    cause = trigger_for_reasons(reasons_in(evidence))
+    return observed_triggers(run, about, evidence) or [cause or UNKNOWN_CAUSE]
+
+
 def observed_triggers(run: Run[Any], about: str, evidence: Sequence[str]) -> list[str]:
     """Return the triggers of a workload that lacks quota or a node at the end of a run, or []."""
     cause = trigger_for_reasons(reasons_in(evidence))
@@ -125,31 +140,60 @@ def _demand_in(plane: ControlPlane) -> PodDemand:
     return PodDemand(stored, stored.of_kind("Node"))
 
 
-def admission_triggers(manifests: Manifests, workload: Workload) -> list[str]:
-    """Return a trigger for each bound of a LimitRange, or quota, that rejects a workload's pod."""
-    admission = AdmissionPolicy(manifests)
+def triggers_by_container(pod: Pod, causes_in: Callable[[Pod], Iterable[str]]) -> list[str]:
+    """Return ``CAUSE in container NAME`` or ``CAUSE in pod`` for each cause of a rejection.
+
+    A cause belongs to a container if the pod has it with that container alone, and not without it.
+    """
+
+    def with_only(*containers: Container) -> set[str]:
+        spec = evolve(pod.spec, containers=containers, init_containers=())
+        return set(causes_in(evolve(pod, spec=spec)))
+
+    if not (causes := set(causes_in(pod))):
+        return []
+    of_containers = causes - with_only()
+    places = [
+        (cause, f"container {each.name}")
+        for each in (*pod.spec.init_containers, *pod.spec.containers)
+        for cause in of_containers & with_only(each)
+    ]
+    places += [(cause, "pod") for cause in causes.difference(cause for cause, _ in places)]
+    return [refine_trigger(f"{cause} in {place}", cause) for cause, place in sorted(places)]
+
+
+def admission_obstacles(manifests: Manifests, workload: Workload) -> list[str]:
+    """Return each bound of a LimitRange, or quota, that rejects a workload's pod or claims."""
+    admission, owner = AdmissionPolicy(manifests), workload.template_of
     meta = ObjectMeta(workload.name, workload.namespace)
     pod = Pod(meta, admission.review(Pod(meta, workload.spec)).spec)
-    ledger = QuotaLedger(admission)
-    names = {f"quota {e}" for e in ledger.lacking_resources(pod, 1, ledger.usage_in_status())}
+    names = [f"quota {name}" for name in QuotaLedger(admission).lacking_resources(pod)]
+    names += triggers_by_container(pod, _default_limits_below_requests)
+    claims = build_pod_claims(owner, 0) if isinstance(owner, StatefulSet) else ()
     for limit_range in manifests.of_kind("LimitRange"):
-        if limit_range.metadata.namespace == workload.namespace:
-            names.update(_violated_bounds(limit_range, pod))
-    names.update(
-        f"default {name}"  # the default limit is below the request
-        for each in (*pod.spec.init_containers, *pod.spec.containers)
-        for name, amount in each.requests.items()
-        if amount > each.limits.get(name, amount)
-    )
-    return named_triggers(ADMISSION_TRIGGER, sorted(names))
+        if limit_range.metadata.namespace != workload.namespace:
+            continue
+        for item in limit_range_items([limit_range]):
+            violated = partial(_violated_bounds, limit_range, item)
+            names += triggers_by_container(pod, violated)
+            for claim in claims:
+                template = claim.metadata.name.removesuffix(f"-{workload.name}-0")
+                names += (refine_trigger(f"{e} in claim {template}", e) for e in violated(claim))
+    return sorted(set(names))
 
 
-def _violated_bounds(limit_range: Any, pod: Pod) -> Iterator[str]:
-    """Yield each bound, such as ``max cpu``, that alone makes the model reject the pod."""
-    for item in limit_range_items([limit_range]):
-        for bound in ("min", "max", "maxLimitRequestRatio"):
-            for name, amount in nested_object(item, bound).items():
-                rest = freeze({"limits": [{"type": item.get("type"), bound: {name: amount}}]})
-                single = evolve(limit_range, spec=evolve(limit_range.spec, rest=rest))
-                if AdmissionPolicy(Manifests((single,))).create(pod)[1]:
-                    yield f"{bound} {name}"
+def _default_limits_below_requests(pod: Pod) -> Iterator[str]:
+    for each in (*pod.spec.init_containers, *pod.spec.containers):
+        for name, amount in each.requests.items():
+            if amount > each.limits.get(name, amount):
+                yield f"{DEFAULT_LIMIT} {name}"
+
+
+def _violated_bounds(limit_range: Any, item: UntypedFields, obj: Any) -> Iterator[str]:
+    """Yield each bound of an item, such as ``max cpu``, that alone makes the model reject it."""
+    for bound in ("min", "max", "maxLimitRequestRatio"):
+        for name, amount in nested_object(item, bound).items():
+            rest = freeze({"limits": [{"type": item.get("type"), bound: {name: amount}}]})
+            single = evolve(limit_range, spec=evolve(limit_range.spec, rest=rest))
+            if AdmissionPolicy(Manifests((single,))).create(obj)[1]:
+                yield f"{bound} {name}"

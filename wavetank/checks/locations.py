@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from typing import Any
 
 from attrs import evolve
@@ -139,6 +140,18 @@ class ObjectIndex:
             return []
         found = selected_workloads(self._manifests, obj)
         return [self._named[kind_and_key_of(each.template_of)] for each in found]
+
+    def services_selecting(self, obj: Any) -> list[str]:
+        """Return the kind and key of the Services that select a workload."""
+        return self._services_by_workload.get(kind_and_key_of(obj), [])
+
+    @cached_property
+    def _services_by_workload(self) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for service in self._manifests.of_kind("Service"):
+            for each in self.workloads_behind(service):
+                found.setdefault(kind_and_key_of(each), []).append(kind_and_key_of(service))
+        return found
 
     def to_change(self, finding: ManifestFinding) -> Any:
         """Return the object in which the finding is fixed, or None."""

@@ -246,7 +246,10 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
     if is_same_object and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
         return True
     if failure.invariant == "planned_node_drain_completes":
-        has_overlap = cause.is_a(PDB_OVERLAP)
+        is_about_budget = failure.about.startswith("PodDisruptionBudget ")
+        has_overlap = cause.is_a(PDB_OVERLAP) and (
+            failure.about in cause.triggers or not is_about_budget
+        )
         return has_overlap or (
             is_same_object and cause.is_a(DRAIN_BLOCKED, DRAIN_DEPENDS_ON_OPERATOR)
         )

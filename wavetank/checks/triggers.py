@@ -10,11 +10,15 @@ from attrs import evolve
 
 from wavetank.checks.constraint_triggers import (
     ADMISSION_TRIGGER,
-    admission_triggers,
+    DEFAULT_LIMIT,
+    UNKNOWN_CAUSE,
+    admission_obstacles,
+    named_triggers,
     trigger_for_reasons,
 )
-from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.findings import ManifestFinding, refine_trigger
 from wavetank.checks.rules import operations as types
+from wavetank.checks.rules.upgrades import UPGRADE_STALLS
 from wavetank.invariants.statements import FailureReason
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
@@ -25,6 +29,16 @@ _PLACEMENT_OUTAGES = (
     types.NODE_OUTAGE,
     types.ZONE_OUTAGE,
 )
+_MISSING_POD_SYMPTOMS = (
+    types.PODS_NEVER_READY,
+    types.POD_CHURN,
+    types.ROLLOUT_STUCK,
+    types.HPA_EXCEEDS_CAPACITY,
+    types.DRAIN_UNSCHEDULABLE,
+    types.NODE_LOSS_UNSCHEDULABLE,
+    types.ZONE_LOSS_UNSCHEDULABLE,
+    UPGRADE_STALLS,
+)
 
 
 def with_cause_as_trigger(
@@ -34,10 +48,30 @@ def with_cause_as_trigger(
     is_bare = not (finding.triggers or finding.subject or finding.missing)
     if is_bare and (cause := _cause_of(finding, workload)):
         finding = evolve(finding, triggers=[cause])
-    is_about_pods = finding.is_a(types.PODS_REJECTED) or FailureReason.REJECTED in finding.reasons
-    if workload is not None and is_about_pods and finding.triggers == {ADMISSION_TRIGGER}:
-        return evolve(finding, triggers=admission_triggers(manifests, workload))
+    is_rejected = (
+        FailureReason.REJECTED in finding.reasons and ADMISSION_TRIGGER in finding.triggers
+    )
+    if workload is not None and (is_rejected or finding.is_a(types.PODS_REJECTED)):
+        return _with_admission_obstacles(finding, admission_obstacles(manifests, workload))
     return finding
+
+
+def _with_admission_obstacles(finding: ManifestFinding, obstacles: list[str]) -> ManifestFinding:
+    """Name every bound and quota that rejects the pods, though the API server stops at one."""
+    general = finding.triggers & {ADMISSION_TRIGGER}
+    if any(each.startswith(f"{DEFAULT_LIMIT} ") for each in obstacles):  # it fails validation
+        general |= {each for each in finding.triggers if ".resources" in each}
+    if general:
+        named = named_triggers(ADMISSION_TRIGGER, obstacles or [UNKNOWN_CAUSE])
+        refined = {refine_trigger(each, *sorted(general)) for each in named}
+        return evolve(finding, triggers=(finding.triggers - general) | refined)
+    if not obstacles:
+        return finding
+    return evolve(
+        finding,
+        story=(*finding.story, f"a LimitRange or quota rejects them too: {', '.join(obstacles)}"),
+        triggers=finding.triggers.union(named_triggers(ADMISSION_TRIGGER, obstacles)),
+    )
 
 
 def _cause_of(finding: ManifestFinding, workload: Workload | None) -> str:
@@ -50,4 +84,5 @@ def _cause_of(finding: ManifestFinding, workload: Workload | None) -> str:
         return "one replica" if is_single else "placement"
     if finding.is_a(types.DRAIN_BLOCKED):  # static checks report the other causes
         return "no scale subresource"
-    return trigger_for_reasons(finding.reasons)
+    fallback = UNKNOWN_CAUSE if finding.is_a(*_MISSING_POD_SYMPTOMS) else ""
+    return trigger_for_reasons(finding.reasons) or fallback

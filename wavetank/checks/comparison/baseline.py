@@ -111,12 +111,12 @@ class Baseline:
         }
 
     def _wider(self, finding: ManifestFinding, name: str) -> set[ManifestFinding]:
-        """Return the base's findings for the object that have these triggers and further ones.
+        """Return the base's findings for the object that have at least these triggers.
 
         A finding takes its subject from its first trigger, so fixing that one changes the identity.
         """
         similar = self._base_findings([(finding.type.id, name)])
-        return {old for old in similar if finding.triggers and finding.triggers < old.triggers}
+        return {old for old in similar if finding.triggers and finding.triggers <= old.triggers}
 
     def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
         return _evidence_with_field_value(old, self._old) == _evidence_with_field_value(
@@ -145,8 +145,10 @@ class Baseline:
     def _new_triggers(
         self, finding: ManifestFinding, identities: Iterable[FindingIdentity]
     ) -> list[str]:
-        """Return the faults that the base's findings lack, such as a permission."""
-        known = {text for old in self._base_findings(identities) for text in old.triggers}
+        """Return the faults, such as a permission, that the base lacks or has in a milder form."""
+        earlier = self._base_findings(identities)
+        as_severe = [old for old in earlier if old.weight.rank <= finding.weight.rank]
+        known = {text for old in as_severe or earlier for text in old.triggers}
         known = set(_normalize_identity((*known, *map(self._rename, known))))
         return sorted(
             each

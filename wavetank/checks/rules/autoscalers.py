@@ -8,7 +8,7 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import hpa_scales_up_under_load
 from wavetank.manifests import Manifests
@@ -137,6 +137,10 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
                 f"set resources.requests.{resource} on every container",
                 about=kind_and_key_of(target.template_of),
                 subject=resource,
+                triggers=(
+                    refine_trigger(f"{resource} in container {name}", resource)
+                    for name in without_request
+                ),
                 blames=(f"requests.{resource}",),
                 experiment=_overload_experiment(scaler, target, resource),
             )

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.failing_containers import (
@@ -55,6 +55,7 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
             (f"container {name} of {subject}: {why}{restarts}{last}",),
             OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
             subject=name,
+            triggers=[refine_trigger(f"container {name} {why}", name)],
             about=kind_and_key_of(worst.pod),
         )
 

@@ -35,7 +35,7 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository.contents import PLACEHOLDER
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_validation import (
@@ -238,35 +238,35 @@ def check_kubelet_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report each container that the model's kubelet refuses to create."""
     for workload in all_pod_sources(manifests):
         for path, container in containers_of(workload):
-            if container.image and not is_valid_image_name(container.image):
-                field, reason, fix = (
-                    "image",
-                    INVALID_IMAGE,
-                    "write the image as NAME[:TAG][@DIGEST]",
+            for field, reason, why, fix in _refusals_of(workload, container):
+                is_deployed = release_index_of(manifests).is_deployed(workload.template_of)
+                is_final = is_deployed and not PLACEHOLDER.search(container.image)
+                name = f"container {container.name}"
+                yield ManifestFinding(
+                    CONTAINER_REFUSED,
+                    (f"{name} of {workload.title} never starts ({reason}): {why}",),
+                    fix,
+                    assumes=Assumption.FINAL.unless(field != "image" or is_final),
+                    about=workload.kind_and_key,
+                    subject=f"{name} {field}",
+                    field_path=f"{path}.{field}",
+                    experiment=Experiment(
+                        workload_pods_are_created_and_scheduled,
+                        (workload.template_of,),
+                        says=ExpectedName(reason),
+                    ),
                 )
-                why = f"{container.image!r} is not an image name"
-            elif violates_run_as_non_root(workload.spec, container):
-                field, reason = "securityContext", CONFIG_ERROR
-                why = "it has runAsUser: 0 under runAsNonRoot: true"
-                fix = "set runAsNonRoot: false on this container, or use another user"
-            else:
-                continue
-            is_deployed = release_index_of(manifests).is_deployed(workload.template_of)
-            is_final = is_deployed and not PLACEHOLDER.search(container.image)
-            yield ManifestFinding(
-                CONTAINER_REFUSED,
-                (f"container {container.name} of {workload.title} never starts ({reason}): {why}",),
-                fix,
-                assumes=Assumption.FINAL.unless(field != "image" or is_final),
-                about=workload.kind_and_key,
-                subject=f"container {container.name} {field}",
-                field_path=f"{path}.{field}",
-                experiment=Experiment(
-                    workload_pods_are_created_and_scheduled,
-                    (workload.template_of,),
-                    says=ExpectedName(reason),
-                ),
-            )
+
+
+def _refusals_of(workload: Workload, container: Container) -> Iterator[tuple[str, str, str, str]]:
+    """Yield the field, the kubelet's reason, an explanation and the fix of each refusal."""
+    if container.image and not is_valid_image_name(container.image):
+        why = f"{container.image!r} is not an image name"
+        yield "image", INVALID_IMAGE, why, "write the image as NAME[:TAG][@DIGEST]"
+    if violates_run_as_non_root(workload.spec, container):
+        why = "it has runAsUser: 0 under runAsNonRoot: true"
+        fix = "set runAsNonRoot: false on this container, or use another user"
+        yield "securityContext", CONFIG_ERROR, why, fix
 
 
 FINDING_TYPES = (

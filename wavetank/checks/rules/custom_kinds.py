@@ -9,6 +9,7 @@ from contextlib import suppress
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.constraint_triggers import observed_causes
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -206,6 +207,7 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
                 "strategy (with trafficRouting, set dynamicStableScale: true)",
                 about=kind_and_key_of(owner),
                 about_nodes=not is_rejected,
+                triggers=observed_causes(run, kind_and_key_of(owner), reasons),
                 shown=build_trace(run, None, "experiment", None),
                 happened=summarize_run(run),
                 field_path="spec.strategy",

@@ -70,7 +70,14 @@ def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     for assumption, object_name in assumed:
         fix = "include the cluster's DeviceClasses and ResourceSlices, or check these by hand"
         explanation = (f"{object_name}: it is assumed that {assumption}",)
-        yield ManifestFinding(DEVICES_ASSUMED, explanation, fix, Severity.NOTE, about=object_name)
+        yield ManifestFinding(
+            DEVICES_ASSUMED,
+            explanation,
+            fix,
+            Severity.NOTE,
+            about=object_name,
+            triggers=[assumption],
+        )
 
 
 def _report_missing_reference(

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -47,8 +48,10 @@ def check_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
         ]
         servers = [w for w in selected if w.replicas and w.spec.restart_policy == "Always"]
         jobs = [w for w in selected if w.kind in ("CronJob", "Job") and not _is_transient_job(w)]
-        if servers and jobs:
-            yield _report_pdb_selects_job(budget, servers, min(jobs, key=lambda job: job.kind))
+        jobs.sort(key=lambda job: job.kind)
+        if servers:
+            found = (_report_pdb_selects_job(budget, servers, job) for job in jobs)
+            yield from merge_similar_findings((None, each) for each in found)
 
 
 def _is_transient_job(job: Workload) -> bool:

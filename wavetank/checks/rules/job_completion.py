@@ -265,7 +265,6 @@ def _check_deadlines(
                 settings | {"warm_up": 0},
             ),
         )
-        return
 
 
 def _check_concurrency_replace(

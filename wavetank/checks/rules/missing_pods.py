@@ -6,17 +6,24 @@ Each is reported only if its experiment confirms it.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER
+from wavetank.checks.constraint_triggers import (
+    ADMISSION_TRIGGER,
+    blocking_constraints,
+    scheduling_triggers,
+)
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rejected_pods import LIMIT_RANGE_ADVICE
 from wavetank.checks.rules.operations import PODS_REJECTED
 from wavetank.checks.rules.ports import service_request_experiment
+from wavetank.invariants.feasibility import PodGroup, build_problem
+from wavetank.invariants.feasibility.messages import ELIGIBILITY_RULES
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.operations.object_intent import (
     daemonset_has_eligible_node,
@@ -27,6 +34,7 @@ from wavetank.invariants.statements import (
     FailureReason,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -40,6 +48,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
+from wavetank.model.controllers.daemon_set.nodes import DAEMON_POD_TOLERATIONS
 from wavetank.model.interface import Action
 
 NO_ELIGIBLE_NODE = FindingType(
@@ -110,6 +119,13 @@ def _check_no_eligible_node(manifests: Manifests, workload: Workload) -> Iterato
     if not nodes or not all(find_unfit_reason(pod, node, nodes, ()) for node in nodes.values()):
         return
     is_daemon = workload.kind == "DaemonSet"
+    experiment = (
+        Experiment(daemonset_has_eligible_node, (owner,))
+        if is_daemon
+        else Experiment(
+            workload_pods_are_created_and_scheduled, (owner,), says=FailureReason.UNSCHEDULABLE
+        )
+    )
     yield ManifestFinding(
         NO_ELIGIBLE_NODE,
         (f"no node is eligible for the pods of {workload.title}, so it never runs",),
@@ -117,12 +133,23 @@ def _check_no_eligible_node(manifests: Manifests, workload: Workload) -> Iterato
         Severity.WARNING if is_daemon else Severity.WRONG,
         assumes=Assumption.NODES.unless(all(e.status.allocatable for e in nodes.values())),
         about=kind_and_key_of(owner),
-        experiment=Experiment(daemonset_has_eligible_node, (owner,))
-        if is_daemon
-        else Experiment(
-            workload_pods_are_created_and_scheduled, (owner,), says=FailureReason.UNSCHEDULABLE
-        ),
+        experiment=evolve(experiment, triggers=partial(_excluding_rules, manifests, workload)),
     )
+
+
+def _excluding_rules(
+    manifests: Manifests, workload: Workload, _initial: ControlPlane, plane: ControlPlane
+) -> list[str]:
+    """Return a trigger for each resource or rule that keeps the pod from every empty node."""
+    spec, is_daemon = workload.spec, workload.kind == "DaemonSet"
+    if is_daemon:
+        spec = evolve(spec, tolerations=(*spec.tolerations, *DAEMON_POD_TOLERATIONS))
+    group = PodGroup(workload.title, 1, workload.namespace, workload.labels, spec)
+    admit = AdmissionPolicy(manifests).admit
+    blocking = blocking_constraints(build_problem(plane.objects("Node"), (), [group], admit=admit))
+    if is_daemon:  # its controller ignores resources
+        blocking = list(filter(ELIGIBILITY_RULES.issuperset, blocking))
+    return scheduling_triggers(blocking)
 
 
 def _check_missing_endpoints(

@@ -6,6 +6,7 @@ of a namespace that they do not define, is assumed to allow the traffic.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from difflib import get_close_matches
 
@@ -23,7 +24,7 @@ from wavetank.checks.call_graph import (
 )
 from wavetank.checks.experiment import Experiment, request_service
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.invariants.operations.object_intent import service_request_reaches_listening_pod
 from wavetank.invariants.statements import (
     FailureReason,
@@ -66,6 +67,8 @@ DNS_POD_LABELS = tuple(
     for app, name in (("kube-dns", "coredns"), ("coredns", "coredns"), ("node-local-dns", ""))
 )
 """The labels of the DNS pods in common distributions."""
+
+ANY_CLIENT = "any client"
 
 ALLOW_DNS_ADVICE = (
     "add an egress rule for port 53 (UDP and TCP) to the namespace with the label "
@@ -380,7 +383,7 @@ def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator
         )
         if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
             finding = _report_unreachable_service(
-                manifests, service, port, "any client", remark, fix, Severity.WRONG
+                manifests, service, port, ANY_CLIENT, remark, fix, Severity.WRONG
             )
             errors.append(_with_caller(manifests, finding, service, port))
     if errors:
@@ -389,7 +392,7 @@ def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator
     for port, (_, denial) in closed:
         fix = f"allow port {denial.port}, or remove it from the Service"
         severity = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
-        yield _report_unreachable_service(manifests, service, port, "any client", "", fix, severity)
+        yield _report_unreachable_service(manifests, service, port, ANY_CLIENT, "", fix, severity)
     exposed = _exposed_ports(manifests, service)
     denied = [
         (p, peer, name) for p, peer, name in exposed if _find_denial(manifests, peer, service, p)
@@ -546,12 +549,15 @@ def _report_unreachable_service(
         and not release_index_of(manifests).is_floating(service)
     )
     subject = f"Service {key_of(service)} port {port.port}"
+    source = re.split(r",| \(", client_name)[0]  # without the explanation
+    trigger = refine_trigger(f"{subject} from {source}", f"{subject} from {ANY_CLIENT}", subject)
     finding = ManifestFinding(
         SERVICE_UNREACHABLE,
         (explanation,),
         fix,
         weight,
         subject=subject,
+        triggers=[trigger],
         assumes=Assumption.CLIENTS.unless(remark or is_closed_database),
         mentions=(target.kind_and_key,),
     )

@@ -42,6 +42,7 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 Severity.WARNING if replicas > 1 else Severity.NOTE,
                 assumes=(Assumption.NODES,),
                 about=kind_and_key_of(workload.template_of),
+                triggers=[cause.partition(" ")[2]],  # without "a" or "its"
                 field_path="spec.strategy",
             )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.checks.constraint_triggers import triggers_by_container
 from wavetank.checks.experiment import Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -79,10 +80,14 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "correct these fields before the namespace enforces that level",
                     Severity.NOTE,
                     about=kind_and_key_of(owner),
-                    triggers=(each.reason for each in violations),
+                    triggers=_violation_triggers(pod, standard),
                     field_path=pod_spec_path(workload),
                 )
                 break
+
+
+def _violation_triggers(pod: Pod, standard: LevelVersion) -> list[str]:
+    return triggers_by_container(pod, lambda part: (e.reason for e in standard.violations(part)))
 
 
 def _report_rejected(
@@ -125,7 +130,7 @@ def _report_rejected(
         f"correct these fields, or label the namespace {ENFORCE_LABEL}={admitting_level}",
         Severity.WARNING if is_idle else Severity.WRONG,
         about=kind_and_key_of(owner),
-        triggers=(each.reason for each in violations),
+        triggers=_violation_triggers(pod, standard),
         blames=("securityContext",),
         experiment=experiment,
         field_path=pod_spec_path(workload),

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER, triggers_by_container
 from wavetank.checks.experiment import (
     MAX_EXPERIMENT_PODS,
     Experiment,
@@ -137,9 +137,13 @@ def _check_pod_quota(
     """Report workloads that omit a resource which the quota limits, or together exceed it."""
     ledger = QuotaLedger(admission, (quota,))
     title = format_object_name(quota.kind, quota.metadata.namespace, quota.metadata.name)
+
+    def unspecified(pod: Pod) -> list[str]:
+        return [name for each in ledger.find_rejections([pod]) for name in each.unspecified]
+
     valid = []
     for workload, pod in demand:
-        missing = [name for each in ledger.find_rejections([pod]) for name in each.unspecified]
+        missing = unspecified(pod)
         if not missing or (workload.kind == Pod.kind and not is_unapplied(workload.template_of)):
             valid.append((workload, pod))
             continue
@@ -151,7 +155,7 @@ def _check_pod_quota(
             ),
             "set it on every container, or add a LimitRange with defaults",
             about=kind_and_key_of(workload.template_of),
-            triggers=missing,
+            triggers=triggers_by_container(pod, unspecified),
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
             experiment=_quota_experiment(quota, workload),
         )

@@ -9,11 +9,12 @@ from attrs import evolve
 
 from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
 
+DUPLICATE_KEY = FindingType("duplicate-key", "Field is set twice")
 UNCHECKED_PATTERN = FindingType("pattern-not-understood", "Value is not checked against a pattern")
 FEATURE_GATE_ASSUMED = FindingType("feature-gate-assumed", "Field needs a feature gate")
 
@@ -27,7 +28,7 @@ DEFAULT_WARNING_FIXES = {
 def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each warning, about the object that contains its line.
 
-    A chart's helper repeats its mistake in every object, so each release gets one of each type.
+    A chart's helper repeats its mistake in every object, so a release's equal findings are merged.
     """
     return merge_similar_findings(_findings_from_warnings(manifests))
 
@@ -49,22 +50,48 @@ def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, Mani
         # The warning belongs to the last object of its document that starts at or before its line.
         above = (each for each in neighbours if each[0].line <= place.line)
         owner, title = max(above, key=lambda each: each[0].line, default=(place, ""))
+        is_rendered = owner.release.startswith(("chart ", "HelmRelease ", "Application "))
+        # A warning about a chart's output has no exact line.
+        trigger = warning.key if is_rendered else _path_of_duplicate(warning, owner.tree)
         finding = ManifestFinding(
             warning.id,
             (": ".join(filter(None, (title, place.path, warning.message))),),
             warning.fix or DEFAULT_WARNING_FIXES.get(warning.id, ""),
             Severity.NOTE if warning.id == UNCHECKED_PATTERN.id else Severity.WARNING,
             subject=re.sub(r"\[\d+]", "", place.path),
-            triggers=filter(None, [warning.key]),
+            triggers=filter(None, [trigger]),
             about=title,
             place=evolve(place, template=owner.template),
         )
-        is_rendered = owner.release.startswith(("chart ", "HelmRelease ", "Application "))
         yield owner.release if is_rendered else warning, finding
 
 
+def _path_of_duplicate(warning: ReaderWarning, tree: LocatedValue | None) -> str:
+    """Return the path of a repeated field, such as ``spec.containers[main].image``, or its key."""
+    fields = _fields_of(tree, "") if tree is not None and warning.id == DUPLICATE_KEY.id else ()
+    later = [
+        (line, path)
+        for key, line, path in fields
+        if key == warning.key and line >= warning.place.line
+    ]
+    return refine_trigger(min(later)[1], warning.key) if later else warning.key
+
+
+def _fields_of(node: LocatedValue, path: str) -> Iterator[tuple[str, int, str]]:
+    """Yield the key, line and path of every field. An item of a list has its name, if any."""
+    if isinstance(node.value, dict):
+        for key, child in node.value.items():
+            child_path = f"{path}.{key}" if path else key
+            yield key, child.line, child_path
+            yield from _fields_of(child, child_path)
+    elif isinstance(node.value, list):
+        for item in node.value:
+            name = item.value.get("name") if isinstance(item.value, dict) else None
+            yield from _fields_of(item, f"{path}[{'' if name is None else name.plain()}]")
+
+
 FINDING_TYPES = (
-    FindingType("duplicate-key", "Field is set twice"),
+    DUPLICATE_KEY,
     FindingType("merge-overrides-key", "Merge key replaces a field"),
     FindingType("boolean-key", "Field name is read as a boolean"),
     UNCHECKED_PATTERN,

@@ -16,7 +16,13 @@ from attrs import evolve
 
 from wavetank.checks.experiment import request_service, rollout_action
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
+from wavetank.checks.findings import (
+    ManifestFinding,
+    Remedy,
+    Severity,
+    describe_similar_objects,
+    refine_trigger,
+)
 from wavetank.checks.routine_operations import build_operations_checker
 from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.small_cluster import build_small_cluster_config
@@ -102,9 +108,8 @@ def check_rollout_traffic(
         ):
             groups.setdefault(_lifecycle_signature(workload), []).append((workload, proxied))
     for group in groups.values():
-        run = _find_failing_run(config, *group[0])
-        if run is not None:
-            yield _report_failed_requests(run, [workload for workload, _ in group], group[0][1][0])
+        if runs := _find_failing_runs(config, *group[0]):
+            yield _report_failed_requests(runs, [workload for workload, _ in group], group[0][1][0])
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
@@ -119,12 +124,13 @@ def _lifecycle_signature(workload: Workload) -> Hashable:
     return workload.kind, strategy, workload.replicas > 1, frozenset(containers), grace
 
 
-def _find_failing_run(
+def _find_failing_runs(
     full_config: KubeConfig, workload: Workload, serving: Sequence[Service]
-) -> Run[Any] | None:
-    """Return a run with a failed request, or None.
+) -> list[Run[Any]]:
+    """Return a run with a failed request, or [].
 
-    Only a failure that a readiness probe and a preStop hook would prevent counts.
+    Only a failure that a readiness probe and a preStop hook would prevent counts. A run ends at its
+    first failure, so a second one follows if requests also fail for lack of the probe alone.
     """
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
@@ -137,17 +143,28 @@ def _find_failing_run(
             dict.fromkeys((*images, *map(next_rollout_image, images)), DEFAULT_CONTAINER_BEHAVIOUR)
         ),
     )
+
+    def with_pod_spec(spec: PodSpec) -> Run[Any]:
+        template = evolve(owner.spec.template, spec=spec)
+        changed = evolve(owner, spec=evolve(owner.spec, template=template))
+        return _simulate_rollout(evolve(config, objects=(*config.objects[:-1], changed)), changed)
+
     run = _simulate_rollout(config, owner)
     if not _has_failed_request(run):
-        return None
-    template = owner.spec.template
-    template = evolve(template, spec=with_graceful_lifecycle(template.spec))
-    graceful = evolve(owner, spec=evolve(owner.spec, template=template))
-    if _has_failed_request(
-        _simulate_rollout(evolve(config, objects=(*config.objects[:-1], graceful)), graceful)
-    ):
-        return None
-    return run
+        return []
+    spec = owner.spec.template.spec
+    graceful = with_graceful_lifecycle(spec)
+    if _has_failed_request(with_pod_spec(graceful)):
+        return []
+    if _is_ready_too_early(run) or any(each.readiness_probe for each in spec.containers):
+        return [run]
+    unprobed = tuple(evolve(each, readiness_probe=None) for each in graceful.containers)
+    second = with_pod_spec(evolve(graceful, containers=unprobed))
+    return [run, second] if _has_failed_request(second) and _is_ready_too_early(second) else [run]
+
+
+def _is_ready_too_early(failed: Run[Any]) -> bool:
+    return FailureReason.NOT_LISTENING in reasons_in(failed.findings[0].evidence)
 
 
 def _simulate_rollout(config: KubeConfig, owner: Any) -> Run[Any]:
@@ -210,11 +227,12 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 
 def _report_failed_requests(
-    run: Run[Any], workloads: Sequence[Workload], service: Service
+    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service
 ) -> ManifestFinding:
-    """Turn the run into a finding about these workloads."""
+    """Turn the failing runs into a finding about these workloads, with the first one's trace."""
+    run = runs[0]
     trace = build_trace(run, None, "ordinary day", None)
-    is_ready_too_early = FailureReason.NOT_LISTENING in reasons_in(trace.evidence)
+    is_ready_too_early, needs_probe = _is_ready_too_early(run), any(map(_is_ready_too_early, runs))
     why, suggestion = EARLY_READINESS_EXPLANATION if is_ready_too_early else EARLY_EXIT_EXPLANATION
     hooks = (each.rest.get("lifecycle") or () for each in workloads[0].spec.containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
@@ -222,6 +240,11 @@ def _report_failed_requests(
         suggestion = SHORT_SLEEP_SUGGESTION
     if is_ready_too_early and needs_sleep:
         suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
+    if needs_probe and not is_ready_too_early:
+        suggestion += f"; also {EARLY_READINESS_EXPLANATION[1]}"
+    phase = "startup" if is_ready_too_early else "shutdown"
+    triggers = [refine_trigger("early readiness", "startup", phase)] * needs_probe
+    triggers += [refine_trigger("early exit", "shutdown", phase)] * needs_sleep
     explanation = [
         f"{workloads[0].title}: during a rollout, some requests to Service {service.metadata.name} "
         f"fail although other pods could serve them: {why}",
@@ -233,7 +256,7 @@ def _report_failed_requests(
         suggestion,
         Severity.WARNING,
         about=kind_and_key_of(service),
-        triggers=["startup" if is_ready_too_early else "shutdown"],
+        triggers=triggers,
         mentions=(workloads[0].kind_and_key,),
         remedies=(Remedy.PRE_STOP,) * needs_sleep,
         shown=trace,

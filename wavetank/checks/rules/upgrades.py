@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.releases import release_index_of
@@ -103,6 +103,7 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
                         "use only labels that are the same in every version there",
                         Severity.WARNING,
                         subject=path,
+                        triggers=(refine_trigger(f"{key} in {path}", path) for key in keys),
                         assumes=Assumption.EDITED_IN_PLACE.unless(
                             place and place.template and any("." in labels[key] for key in keys)
                         ),

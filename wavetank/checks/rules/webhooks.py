@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
@@ -280,13 +281,13 @@ def check_webhook_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
         index: list(_webhook_dependencies(hook, hooks, admission))
         for index, hook in enumerate(hooks)
     }
-    reported: set[frozenset[str]] = set()
-    for start in waits:
-        cycle = _shortest_cycle(start, waits)
-        services = frozenset(hooks[each.on].service_key for each in cycle)
-        if cycle and services not in reported:
-            reported.add(services)
-            yield _report_deadlock(manifests, hooks, cycle)
+    cycles: dict[frozenset[int], tuple[_WebhookDependency, ...]] = {}
+    for cycle in filter(None, (_shortest_cycle(start, waits) for start in waits)):
+        cycles.setdefault(frozenset(each.on for each in cycle), cycle)
+    yield from merge_similar_findings(
+        (frozenset(hooks[on].service_key for on in members), _report_deadlock(manifests, hooks, c))
+        for members, c in cycles.items()
+    )
 
 
 def _webhook_dependencies(

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.constraint_triggers import named_triggers, observed_triggers
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.constraint_triggers import named_triggers, observed_causes
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.routine_operations import group_evidence
 from wavetank.checks.rules.operations import (
     ADD_BUDGET_ADVICE,
@@ -22,7 +22,7 @@ from wavetank.checks.timelines.subjects import Subject, run_times_of
 from wavetank.checks.timelines.target import PATIENCE_SECONDS, OperationsTarget
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
-from wavetank.invariants.plurals import format_count
+from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import FailureReason, reasons_in
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.pod import Pod, is_terminal
@@ -64,7 +64,7 @@ def pair_findings(target: OperationsTarget, subject: Subject) -> Iterator[Manife
                 Severity.WARNING,
                 about_nodes=not is_quota,
                 about=name,
-                triggers=named_triggers(trigger, observed_triggers(target.run, name, details)),
+                triggers=named_triggers(trigger, observed_causes(target.run, name, details)),
                 reasons=reasons,
             )
         elif name in subject.services:
@@ -141,11 +141,14 @@ def cron_job_findings(
             advice = (
                 f"set concurrencyPolicy: Forbid on {culprit.kind_and_key}, or run it less often"
             )
+    if others := [each for each in cron_jobs if each is not culprit and pods_of(each)]:
+        cause += f"; Jobs of {abbreviate_names(e.kind_and_key for e in others)} take room too"
     when = "".join(f" when {_describe(each)}" for each in target.operations)
     if target.is_stalled:
         when = f" for over {_format_duration(PATIENCE_SECONDS)}{when}"
     for name, (headline, *details) in group_evidence(target.run).items():
         reasons = reasons_in(details)
+        causes = observed_causes(target.run, name, details) if target.is_stalled else ["outage"]
         yield ManifestFinding(
             CRON_JOB_STARVES_WORKLOAD,
             (f"{headline}{when}", *details, cause),
@@ -153,7 +156,12 @@ def cron_job_findings(
             Severity.WARNING,
             about_nodes=FailureReason.QUOTA not in reasons,
             about=name,
-            triggers=[culprit.kind_and_key],
+            # The CronJob with the most pods stands for the whole finding.
+            triggers=(
+                refine_trigger(trigger, culprit.kind_and_key)
+                for each in (culprit, *others)
+                for trigger in named_triggers(each.kind_and_key, causes)
+            ),
             mentions=(culprit.kind_and_key,),
             reasons=reasons,
             # Unless the Jobs pile up, it depends on when the operation happens.
