@@ -480,6 +480,22 @@ def blue_green(cpu, memory):
     return [*QUOTAS, service(), rollout | {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout"}]
 
 
+def attached(sections=("http",), ports=(80,)):
+    api = {"apiVersion": "gateway.networking.k8s.io/v1"}
+    listeners = [{"name": "http", "port": 80, "protocol": "HTTP"}]
+    gateway = obj("Gateway", "edge", spec={"gatewayClassName": "any", "listeners": listeners})
+    spec = {
+        "parentRefs": [{"name": "edge", "sectionName": each} for each in sections],
+        "rules": [{"backendRefs": [{"name": "web", "port": each} for each in ports]}],
+    }
+    return [workload(), service(), gateway | api, obj("HTTPRoute", "web", spec=spec) | api]
+
+
+def scaled_by(*names):
+    scalers = (SCALER | {"apiVersion": "autoscaling/v2", "metadata": {"name": e}} for e in names)
+    return [sized(), *scalers]
+
+
 MAX_CPU = limit_range(max={"cpu": "1"})
 SSD = {"nodeSelector": {"disk": "ssd"}}
 TAINTED = node("a", taints=[{"key": "gpu", "effect": "NoSchedule"}])
@@ -487,8 +503,23 @@ SLEEPS = {"lifecycle": {"preStop": {"sleep": {"seconds": 10}}}}
 PROBED = {"readinessProbe": {"tcpSocket": {"port": 80}}}
 AS_ROOT = {"securityContext": {"runAsNonRoot": True, "runAsUser": 0}}
 
-# As in CASES, followed by the trigger that earlier versions wrote for the input with both causes.
+# As in CASES, followed by a trigger of earlier versions that covers both causes, or "" for none.
 REFINED = [
+    (
+        "route-backend-missing",
+        attached(ports=[81]),
+        attached(ports=[81, 82]),
+        "spec.rules[0].backendRefs[web:82].port",
+        "spec.rules[0].backendRefs[web].port",
+    ),
+    (
+        "route-not-accepted",
+        attached("a"),
+        attached("ab"),
+        "spec.parentRefs[edge:b]",
+        "spec.parentRefs[edge]",
+    ),
+    ("hpa-overlap", scaled_by(*"ac"), scaled_by(*"abc"), "HorizontalPodAutoscaler default/a", ""),
     (
         "pods-rejected",
         [MAX_CPU, limited(a="2", b="1")],
@@ -688,6 +719,20 @@ def test_new_first_workload_of_a_merged_finding_changes_no_other_id(check):
     check(served(), "--write-accepted")
     (found,) = (e for e in check([*served(), *served("api")]) if "drops" in e["id"])
     assert (found["about"], found["also_affects"]) == ("Service default/api", [])
+
+
+def test_replica_counts_change_no_id_of_workloads_that_share_a_shortage(check):
+    def competing(**replicas):
+        return [
+            A,
+            *(workload(container(cpu="700m"), name=n, replicas=r) for n, r in replicas.items()),
+        ]
+
+    check(competing(a=1, b=2), "--write-accepted")
+    assert not triggers_of("pods-unschedulable", check(competing(a=1, b=3)))
+    assert triggers_of("pods-unschedulable", check(competing(b=2, c=1))) == [
+        "cpu for Deployment default/c"
+    ]
 
 
 def test_trigger_may_contain_the_separator():

@@ -128,7 +128,9 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
             for trigger in finding.all_triggers
             for entries in ([each for each in acceptances if each.has_trigger(trigger)],)
             for name in names
-            if finding.undecided or not _is_accepted(finding, name, entries, index)
+            for owners in ((name, *_workloads_in_trigger(finding, trigger)),)
+            if finding.undecided
+            or not any(_is_accepted(finding, e, entries, index) for e in owners)
         ]
         if remaining:
             objects, triggers = map(set, zip(*remaining, strict=True))
@@ -150,10 +152,22 @@ def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acce
     trigger = "" if trigger.endswith("/") else trigger  # "Pod shop/" stands for any pod
     names = (index.subject_name(finding), *finding.others)
     titles = (name if (obj := index.named(name)) is None else _title(name, obj) for name in names)
+    triggers = dict.fromkeys(titles, trigger)
+    for name in finding.mentions:
+        if own := [e for e in finding.all_triggers if name in _workloads_in_trigger(finding, e)]:
+            triggers.setdefault(name, TRIGGER_SEPARATOR.join(own))
     return [
-        Acceptance(type_id, glob.escape(title), trigger=trigger, reason=finding.type.headline)
-        for title in dict.fromkeys(titles)
+        Acceptance(type_id, glob.escape(title), trigger=text, reason=finding.type.headline)
+        for title, text in triggers.items()
     ]
+
+
+def _workloads_in_trigger(finding: ManifestFinding, trigger: str) -> list[str]:
+    """Return the workload of a trigger such as ``cpu for WORKLOAD``, in a finding about several.
+
+    Which of them comes first depends on their replicas, so each can accept its own triggers.
+    """
+    return [] if finding.about else [e for e in finding.mentions if trigger.endswith(f" for {e}")]
 
 
 def _title(name: str, obj: Any) -> str:
@@ -173,6 +187,7 @@ def _matches(acceptance: Acceptance, finding: ManifestFinding, index: ObjectInde
     if not finding.type.is_called(acceptance.id):
         return False
     names = [index.subject_name(finding), *finding.others]
+    names += (name for each in finding.triggers for name in _workloads_in_trigger(finding, each))
     objects = [obj for obj in map(index.named, names) if obj is not None]
     objects += [each for obj in objects for each in index.workloads_behind(obj)]
     titles = (title for name in names for title in _titles_of(finding, name, index))

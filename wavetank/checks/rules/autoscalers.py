@@ -42,14 +42,17 @@ HPA_OVERLAP = FindingType(
 def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the reasons why autoscalers cannot scale."""
     scaled = {(each.namespace, each.scaled_by): each for each in top_level_workloads(manifests)}
+    by_reference = {(e.namespace, e.kind, e.name): e for e in top_level_workloads(manifests)}
     admission = AdmissionPolicy(manifests)
     first_by_target: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
         meta, spec, ref = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
         first = first_by_target.setdefault((meta.namespace, ref.kind, ref.name), scaler)
         target = scaled.get((meta.namespace, meta.name))
-        if target is not None and first is not scaler:
-            yield _report_shared_target(first, scaler, target)
+        # A workload names only one of its autoscalers.
+        shared = by_reference.get((meta.namespace, ref.kind, ref.name), target)
+        if shared is not None and first is not scaler:
+            yield _report_shared_target(first, scaler, shared)
         if target is not None:
             admitted = admission.review(Pod(ObjectMeta(namespace=meta.namespace), target.spec))
             yield from _check_metrics(scaler, evolve(target, spec=admitted.spec))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 
 from attrs import evolve
 
@@ -12,7 +13,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.constraint_triggers import observed_causes
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.rules.budgets import may_protect
 from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.checks.timeline import summarize_run
@@ -89,21 +90,30 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
             about=resource.title,
             field_path=problem.path,
             missing=problem.missing,
-            triggers=[problem.missing or _with_item_names(resource, problem.path)],
+            triggers=[problem.missing or _trigger_for_field(resource, problem.path)],
             assumes=Assumption.LATEST.unless(not problem.path.endswith(_REMOVED_FIELD_SUFFIXES)),
         )
 
 
-def _with_item_names(resource: Resource, path: str) -> str:
-    """Replace list positions by the items' names, if any: ``spec.listeners[https].tls``."""
+def _trigger_for_field(resource: Resource, path: str) -> str:
+    """Replace list positions by the items' names, if any: ``spec.listeners[https].tls``.
 
-    def name_item(position: re.Match[str]) -> str:
+    Several references may name one object, so each has its section and port: ``[web:8080]``.
+    """
+
+    def name_item(keys: tuple[str, ...], position: re.Match[str]) -> str:
+        is_reference = path[: position.start()].endswith("Refs")
         with suppress(BadInput):  # the item need not be a mapping
-            if name := resource.get(f"{path[: position.end()]}.name"):
-                return f"[{name}]"
+            item = path[: position.end()]
+            if name := resource.get(f"{item}.name"):
+                details = (resource.get(f"{item}.{key}") for key in keys if is_reference)
+                return f"[{':'.join(map(str, (name, *filter(None, details))))}]"
         return position[0]
 
-    return re.sub(r"\[\d+]", name_item, path)
+    exact, by_name = (
+        re.sub(r"\[\d+]", partial(name_item, keys), path) for keys in (("sectionName", "port"), ())
+    )
+    return refine_trigger(exact, by_name)
 
 
 def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
