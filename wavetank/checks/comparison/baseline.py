@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from attrs import evolve
 
@@ -19,6 +19,7 @@ from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.runner import CheckResult
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import containers_of, image_name_of
 from wavetank.manifests.inventory.generated_secrets import (
     generated_secrets,
     is_unmounted_provider_class,
@@ -29,7 +30,7 @@ from wavetank.manifests.inventory.suppliers import (
     declared_names,
     find_supplier,
 )
-from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
 
 REGRESSION_FINDING_IDS = (
@@ -47,6 +48,9 @@ _OPTIONAL_OBJECT_FINDING_IDS = ("headless-service-missing",)
 _HASH_OR_INDEX_PATTERN = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
 """kustomize's hash suffixes, and positions in lists."""
 
+_CONTAINER_NAME_PATTERN = re.compile(r"(?:(?<=container )|(?<=[cC]ontainers\[))[\w-]+")
+"""A container's name in a subject or trigger: ``container web`` or ``containers[web]``."""
+
 FindingIdentity = tuple[str, ...]
 """A finding's type id, the kind and key of its object, and its subject."""
 
@@ -59,6 +63,7 @@ class Baseline:
 
     - ``_declared``: kind and key of the objects that the base declares.
     - ``_new_names``: the new form of each renamed object, namespace and name.
+    - ``_new_container_names``: the same for containers, by the old kind and key of their workload.
     - ``_generated``: the sources of the Secrets that are generated in the base.
     - ``_supplied``: the objects that the base lacks, but for which its input has a likely supplier.
     - ``_missing``: the other objects that the base needs and lacks, under old and new names.
@@ -73,6 +78,12 @@ class Baseline:
             # Also map the namespace and the name, the parts of "Kind namespace/name".
             for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
                 self._new_names.setdefault(*pair)
+        workloads = {each.kind_and_key: each for each in all_pod_sources(new)}
+        self._new_container_names = {
+            name: dict(_renamed_containers(each, workloads[renamed.get(name, name)]))
+            for each in all_pod_sources(base.manifests)
+            if renamed.get(name := each.kind_and_key, name) in workloads
+        }
         self._supplied = {
             each.missing
             for each in base.causes
@@ -92,6 +103,7 @@ class Baseline:
                     (object_name,),
                     (object_name, subject),
                     (self._rename(object_name), subject),
+                    (self._rename(object_name), self._rename_containers(subject, finding)),
                     map(self._rename, names),
                 ):
                     self._findings_by_identity.setdefault(
@@ -102,6 +114,18 @@ class Baseline:
         return self._new_names.get(text) or re.sub(
             r"[\w-]+", lambda word: self._new_names.get(word[0], word[0]), text
         )
+
+    def _rename_containers(self, text: str, old: ManifestFinding) -> str:
+        """Return a subject or trigger of the base's finding with the containers' new names."""
+        objects = map(object_index(self._old).named, (old.about, *old.mentions, *old.others))
+        names: dict[str, str] = {}
+        for obj in filter(None, objects):
+            names |= self._new_container_names.get(kind_and_key_of(obj), {})
+        return _CONTAINER_NAME_PATTERN.sub(lambda name: names.get(name[0], name[0]), text)
+
+    def _triggers_of(self, old: ManifestFinding) -> set[str]:
+        """Return the triggers of the base's finding, with the containers' old and new names."""
+        return {*old.triggers, *(self._rename_containers(each, old) for each in old.triggers)}
 
     def _base_findings(self, identities: Iterable[FindingIdentity]) -> set[ManifestFinding]:
         return {
@@ -116,7 +140,8 @@ class Baseline:
         A finding takes its subject from its first trigger, so fixing that one changes the identity.
         """
         similar = self._base_findings([(finding.type.id, name)])
-        return {old for old in similar if finding.triggers and finding.triggers <= old.triggers}
+        triggers = finding.triggers
+        return {old for old in similar if triggers and triggers <= self._triggers_of(old)}
 
     def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
         return _evidence_with_field_value(old, self._old) == _evidence_with_field_value(
@@ -148,7 +173,7 @@ class Baseline:
         """Return the faults, such as a permission, that the base lacks or has in a milder form."""
         earlier = self._base_findings(identities)
         as_severe = [old for old in earlier if old.weight.rank <= finding.weight.rank]
-        known = {text for old in as_severe or earlier for text in old.triggers}
+        known = {text for old in as_severe or earlier for text in self._triggers_of(old)}
         known = set(_normalize_identity((*known, *map(self._rename, known))))
         return sorted(
             each
@@ -278,6 +303,22 @@ def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool
         unread=tuple(each for each in new.unread if each.title in changed),
     )
     return find_supplier(touched, name) not in ("", CLUSTER_SUPPLIER)
+
+
+def _renamed_containers(old: Workload, new: Workload) -> Iterator[tuple[str, str]]:
+    """Pair the name of each removed container with that of an added one with the same image.
+
+    The image's tag and registry may differ.
+    """
+    before, after = (
+        {each.name: image_name_of(each) for _, each in containers_of(workload)}
+        for workload in (old, new)
+    )
+    added = [name for name in after if name not in before]
+    for name, image in before.items():
+        if name not in after and (same := [each for each in added if after[each] == image]):
+            added.remove(same[0])
+            yield name, same[0]
 
 
 def _may_be_unread(title: str, base: CheckResult) -> bool:
