@@ -24,7 +24,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.invariants.statements import FailureReason, reasons_in
-from wavetank.manifests.inventory.workloads import Workload
+from wavetank.manifests.inventory.workloads import Workload, split_kind_and_key
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Drain, RollOut, Scale, workload_display_name
@@ -124,6 +124,10 @@ def cron_job_findings(
         key = f"{cron_job.namespace}/{cron_job.name}"
         return [each for each in pods if job_name_of(each).rpartition("-")[0] == key]
 
+    evidence = group_evidence(target.run)
+    if all(FailureReason.QUOTA in reasons_in(lines) for lines in evidence.values()):
+        namespaces = {split_kind_and_key(name)[1] for name in evidence}
+        cron_jobs = [each for each in cron_jobs if each.namespace in namespaces] or cron_jobs
     culprit = max(cron_jobs, key=lambda each: len(pods_of(each)))
     if not (held := pods_of(culprit)):
         return
@@ -146,7 +150,7 @@ def cron_job_findings(
     when = "".join(f" when {_describe(each)}" for each in target.operations)
     if target.is_stalled:
         when = f" for over {_format_duration(PATIENCE_SECONDS)}{when}"
-    for name, (headline, *details) in group_evidence(target.run).items():
+    for name, (headline, *details) in evidence.items():
         reasons = reasons_in(details)
         causes = observed_causes(target.run, name, details) if target.is_stalled else ["outage"]
         yield ManifestFinding(
