@@ -77,7 +77,7 @@ def upgrade_keeps_service_port_backed_by_ready_pod(
             unmatched = new.spec.selector.items() - old_pods[0].metadata.labels.items()
             labels = ", ".join(f"{key}={value}" for key, value in sorted(unmatched))
             text = f"Service {event.key} has no ready endpoints: no running pod has {labels}"
-            yield attach_facts(text, FailureReason.NO_ENDPOINTS)
+            yield attach_facts(text, FailureReason.NO_ENDPOINTS, names=sorted(dict(unmatched)))
             continue
         old_ports = {(port.port, port.protocol): port for port in old.spec.ports}
         for port in new.spec.ports if new_pods else ():
@@ -90,6 +90,7 @@ def upgrade_keeps_service_port_backed_by_ready_pod(
                     f"Service {event.key} has no backend for port {port.port}: no running pod has "
                     f"the targetPort {port.target_port}",
                     FailureReason.NO_PORT,
+                    names=[f"{port.port}/{port.protocol}"],
                 )
 
 
@@ -237,10 +238,12 @@ def upgrade_hook_dependencies_already_exist(
                 after.stored_object(reference.kind, reference.key),
             )
             if stored is None and reference.name in applied_later:
-                yield f"{prefix} {reference.name}, which does not exist yet"
+                text = f"{prefix} {reference.name}, which does not exist yet"
+                yield attach_facts(text, objects=[reference.name])
             for key in reference.entries if stored is not None else ():
                 if key not in (*stored.data, *(stored.rest.get("binaryData") or ())):
-                    yield f"{prefix} the key {key} of {reference.name}, which does not exist yet"
+                    text = f"{prefix} the key {key} of {reference.name}, which does not exist yet"
+                    yield attach_facts(text, objects=[reference.name], names=[key])
 
 
 @eventually(

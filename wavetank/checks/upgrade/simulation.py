@@ -9,7 +9,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.constraint_triggers import observed_triggers
-from wavetank.checks.findings import Fix, ManifestFinding, Severity
+from wavetank.checks.findings import Fix, ManifestFinding, Severity, refine_trigger
 from wavetank.checks.fixes.choice import with_best_fix
 from wavetank.checks.fixes.proposals import max_unavailable_edit
 from wavetank.checks.fixes.verification import FixEffect, FixTrial
@@ -35,6 +35,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,
@@ -131,16 +132,20 @@ def without_superseded_findings(
     stalled = {each.about for each in findings if each.is_a(types.UPGRADE_STALLS)}
     rejected = {(e.about, e.field_path) for e in findings if e.is_a(types.UPGRADE_REJECTED)}
     deadlocked = {
-        e.about
+        (e.about, needed)
         for e in findings
         if e.type.id in _DEADLOCK_FINDING_IDS and e.weight is Severity.WRONG
+        for needed in e.triggers
     }
     return [
         each
         for each in findings
         if not (each.missing and (each.missing in known or each.about in stalled))
         and not (each.type.id == "env-duplicate" and (each.about, each.field_path) in rejected)
-        and not (each.is_a(types.UPGRADE_HOOK_STUCK) and each.about in deadlocked)
+        and not (
+            each.is_a(types.UPGRADE_HOOK_STUCK)
+            and deadlocked.issuperset((each.about, name) for name in each.mentions)
+        )
     ]
 
 
@@ -200,8 +205,7 @@ class _UpgradeSimulation:
         yield from self._check_services()
         removals = list(self._check_removals())
         yield from removals
-        if not removals:
-            yield from self._check_rollouts(reported)
+        yield from self._check_rollouts(reported, removals)
         if self.cluster.is_reduced:
             yield ManifestFinding(
                 types.UPGRADE_CAPACITY_UNCHECKED.id,
@@ -213,7 +217,8 @@ class _UpgradeSimulation:
     def _check_hooks(self) -> Iterator[ManifestFinding]:
         hooks = [step for step in self.cluster.steps if step[0].hook == "pre-upgrade"]
         for change, run in self._violations("upgrade_hook_dependencies_already_exist", hooks):
-            yield _finding_with_trace(
+            needs = [facts_of(line) for line in run.findings[0].evidence]
+            found = _finding_with_trace(
                 run,
                 types.UPGRADE_HOOK_STUCK.id,
                 change.entry.name,
@@ -221,6 +226,12 @@ class _UpgradeSimulation:
                 "make what it needs a PreSync hook too, in an earlier sync wave"
                 if self.upgrade.tool == "argo-cd"
                 else "make what it needs a pre-upgrade hook too, with a lower helm.sh/hook-weight",
+            )
+            yield evolve(
+                found,
+                story=_with_all_evidence(found, run),
+                triggers=(" key ".join((*each.objects, *each.names)) for each in needs),
+                mentions=tuple(dict.fromkeys(name for each in needs for name in each.objects)),
             )
 
     def _check_rejections(self) -> Iterator[ManifestFinding]:
@@ -243,8 +254,10 @@ class _UpgradeSimulation:
             "upgrade_keeps_service_port_backed_by_ready_pod", edits
         ):
             is_port = FailureReason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
-            reported_services.add(change.entry.name)
-            yield _finding_with_trace(
+            path, noun = ("spec.ports", "port") if is_port else ("spec.selector", "label")
+            if not is_port:  # it has no endpoints even if the old workload stays
+                reported_services.add(change.entry.name)
+            found = _finding_with_trace(
                 run,
                 types.UPGRADE_OUTAGE.id,
                 change.entry.name,
@@ -252,8 +265,11 @@ class _UpgradeSimulation:
                 "use a named targetPort that both the old and the new pods have"
                 if is_port
                 else "upgrade in two steps: first label the pods, then change the selector",
-                "spec.ports" if is_port else "spec.selector",
+                path,
             )
+            names = (name for line in run.findings[0].evidence for name in facts_of(line).names)
+            triggers = (refine_trigger(f"{noun} {name}", path) for name in names)
+            yield evolve(found, story=_with_all_evidence(found, run), triggers=triggers)
         applied = [a for c, a in steps if c.new is not None or c.entry.obj.kind == "Service"]
         for change, action in steps:
             if change.new is None and representative_pod(change.entry.obj) is not None:
@@ -269,11 +285,12 @@ class _UpgradeSimulation:
         round_actions = [CatchUp(name) for name in run.state.names if name not in kubelets]
         if not run.follow((*actions, *round_actions * DELETION_PROPAGATION_ROUNDS)):
             return
-        first, last = map(facts_of, run.findings[0].evidence[:2])
-        service = first.about
-        if service not in reported_services and last.objects[0].startswith(
-            f"Pod {key_of(change.entry.obj)}"
-        ):
+        evidence = run.findings[0].evidence  # a Service, then its last pod, and so on
+        for line, last in zip(evidence[::2], map(facts_of, evidence[1::2]), strict=False):
+            service = facts_of(line).about
+            is_its_pod = last.objects[0].startswith(f"Pod {key_of(change.entry.obj)}")
+            if service in reported_services or not is_its_pod:
+                continue
             reported_services.add(service)
             found = _finding_with_trace(
                 run,
@@ -283,7 +300,9 @@ class _UpgradeSimulation:
                 "lack, before any other pod of the Service is ready",
                 "keep the workload's name, or keep the old workload for one more release",
             )
-            yield evolve(found, triggers=[f"deletion of {change.entry.name}"])
+            story = (line, *found.story[1:])
+            yield evolve(found, story=story, triggers=[f"deletion of {change.entry.name}"])
+            return
 
     def _check_removals(self) -> Iterator[ManifestFinding]:
         if not self.upgrade.deleted:
@@ -300,7 +319,17 @@ class _UpgradeSimulation:
             )
             yield evolve(found, place=change.entry.place, triggers=["deletion"])
 
-    def _check_rollouts(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
+    def _check_rollouts(
+        self, reported: Sequence[ManifestFinding], removals: Sequence[ManifestFinding]
+    ) -> Iterator[ManifestFinding]:
+        """Report the stalled rollouts, except those of the users of deleted objects."""
+        names = {each.about for each in removals}
+        deleted = [each.obj for each in self.upgrade.deleted.values() if each.name in names]
+        users = {
+            name
+            for name, entry in (self.upgrade.running | manifest_entries(self.upgrade.new)).items()
+            if any(depends_on_object(entry.obj, each) for each in deleted)
+        }
         run = self._start("upgrade_rollouts_complete")
         run.follow(action for change, action in self.cluster.steps if not change.hook)
         if not run.settle():
@@ -313,7 +342,7 @@ class _UpgradeSimulation:
             )
             is_unsure = about_nodes and not self.cluster.has_nodes
             if (
-                name not in self.stuck
+                name not in self.stuck | users
                 and not is_unsure
                 and not _is_stall_already_explained(name, reported)
             ):
@@ -396,6 +425,11 @@ def _summarize_upgrade_run(run: Run[Any]) -> tuple[str, ...]:
         # Keep the first line and the last ones, MAX_SUMMARY_LINES in all with the ellipsis.
         lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
     return ("the old version is running", *lines)
+
+
+def _with_all_evidence(finding: ManifestFinding, run: Run[Any]) -> tuple[str, ...]:
+    """Return the explanation with a line for each cause, and not only for the first."""
+    return tuple(dict.fromkeys((*run.findings[0].evidence, *finding.story)))
 
 
 def _finding_with_trace(
