@@ -121,28 +121,41 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
     kept: list[ManifestFinding] = []
     accepted = list(checked.accepted)
     for finding in checked.causes:
-        main_object = index.subject_name(finding)
-        names = (main_object, *finding.others)
-        remaining = [
-            (name, trigger)
-            for trigger in finding.all_triggers
-            for entries in ([each for each in acceptances if each.has_trigger(trigger)],)
-            for name in names
-            for owners in ((name, *_workloads_in_trigger(finding, trigger)),)
-            if finding.undecided
-            or not any(_is_accepted(finding, e, entries, index) for e in owners)
-        ]
-        if remaining:
+        remaining, *former = (_unaccepted(each, acceptances, index) for each in _forms_of(finding))
+        if remaining and all(former):
+            main_object = index.subject_name(finding)
             objects, triggers = map(set, zip(*remaining, strict=True))
             if triggers < finding.triggers:
                 line = f"a part is accepted, but not: {TRIGGER_SEPARATOR.join(sorted(triggers))}"
                 finding = evolve(finding, story=(*finding.story, line), triggers=triggers)
-            unaccepted = [name for name in names if name in objects]
+            unaccepted = [name for name in (main_object, *finding.others) if name in objects]
             kept.append(_without_accepted_objects(finding, unaccepted, main_object))
         else:
             reasons = (e.reason for e in acceptances if e.reason and _matches(e, finding, index))
             accepted.append(evolve(finding, accepted_because=next(reasons, "")))
     return evolve(checked, causes=tuple(kept), accepted=tuple(accepted))
+
+
+def _forms_of(finding: ManifestFinding) -> Iterator[ManifestFinding]:
+    """Yield the finding, and then the same under its former id if it has one."""
+    yield finding
+    if former := finding.former_id:
+        triggers = [former.trigger] if former.trigger else finding.triggers
+        yield evolve(finding, about=former.object, triggers=triggers)
+
+
+def _unaccepted(
+    finding: ManifestFinding, acceptances: Sequence[Acceptance], index: ObjectIndex
+) -> list[tuple[str, str]]:
+    """Return the pairs of an object and a trigger for which the finding is not accepted."""
+    remaining = []
+    for trigger in finding.all_triggers:
+        entries = [e for e in acceptances if e.has_trigger(trigger) and not finding.undecided]
+        for name in (index.subject_name(finding), *finding.others):
+            owners = (name, *_workloads_in_trigger(finding, trigger))
+            if not any(_is_accepted(finding, each, entries, index) for each in owners):
+                remaining.append((name, trigger))
+    return remaining
 
 
 def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acceptance]:
@@ -184,14 +197,20 @@ def unused_acceptances(checked: CheckResult, acceptances: Sequence[Acceptance]) 
 
 def _matches(acceptance: Acceptance, finding: ManifestFinding, index: ObjectIndex) -> bool:
     """Return whether it covers any object of the finding, or a workload that one selects."""
-    if not finding.type.is_called(acceptance.id):
-        return False
+    return finding.type.is_called(acceptance.id) and any(
+        acceptance.covers(each, title)
+        for each in _forms_of(finding)
+        for title in _all_titles(each, index)
+    )
+
+
+def _all_titles(finding: ManifestFinding, index: ObjectIndex) -> list[str]:
     names = [index.subject_name(finding), *finding.others]
     names += (name for each in finding.triggers for name in _workloads_in_trigger(finding, each))
     objects = [obj for obj in map(index.named, names) if obj is not None]
     objects += [each for obj in objects for each in index.workloads_behind(obj)]
     titles = (title for name in names for title in _titles_of(finding, name, index))
-    return any(acceptance.covers(finding, e) for e in (*titles, *map(kind_and_key_of, objects)))
+    return [*titles, *map(kind_and_key_of, objects)]
 
 
 def _titles_of(finding: ManifestFinding, name: str, index: ObjectIndex) -> list[str]:

@@ -67,7 +67,13 @@ from wavetank.invariants.statements import (
     reasons_in,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.manifests.inventory.container_settings import containers_of
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
+)
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
@@ -195,13 +201,18 @@ BUDGET_WAITS_FOR_PODS = _FindingTemplate(
 
 BUDGET_WITHOUT_SCALE = _FindingTemplate(DRAIN_BLOCKED, INTEGER_BUDGET_ADVICE)
 
+_NO_POD_REASONS = frozenset(
+    (FailureReason.REJECTED, FailureReason.UNSCHEDULABLE, FailureReason.CLAIM_UNBOUND)
+)
+"""The reasons for which a pod reaches no node, whatever its containers would do there."""
+
 
 def merge_findings(
     causes: Sequence[ManifestFinding], outcomes: Sequence[OperationFailure]
 ) -> Iterator[ManifestFinding]:
     """Yield the static findings with their reproductions, then what only a simulation found."""
     unmatched = {
-        (_template_for_failure(failure).name, failure.about): failure for failure in outcomes
+        (_template_for_failure(each).name, each.about, each.cause): each for each in outcomes
     }
     never_ready = {
         each.about: each
@@ -209,7 +220,7 @@ def merge_findings(
         if _template_for_failure(each).type == PODS_NEVER_READY
     }
     for cause in causes:
-        failure = unmatched.pop((cause.name, cause.about), None)
+        failure = unmatched.pop((cause.name, cause.about, ""), None)
         if cause.is_a(PODS_UNSCHEDULABLE):
             mentioned = (each for name, each in never_ready.items() if name in cause.mentions)
             # In a run, another pod may take the capacity that was counted for a DaemonSet.
@@ -261,9 +272,10 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         )
     if failure.invariant != "workload_reaches_desired_ready_pods":
         return False
-    if kind is OperationKind.REST and (
-        cause.is_a(CONTAINERS_FAILING) or (is_same_object and cause.is_a(MISSING_KEY))
-    ):
+    if kind is OperationKind.REST and cause.is_a(CONTAINERS_FAILING):
+        has_no_pod = reasons_in(failure.evidence) & _NO_POD_REASONS
+        return not has_no_pod and (is_same_object or _uses_failing_image(failure))
+    if kind is OperationKind.REST and is_same_object and cause.is_a(MISSING_KEY):
         return True
     if kind is OperationKind.ROLLOUT and is_same_object and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
@@ -284,6 +296,17 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         kind is OperationKind.REST
         and cause.is_a(PODS_UNSCHEDULABLE)
         and FailureReason.UNSCHEDULABLE in reasons
+    )
+
+
+def _uses_failing_image(failure: OperationFailure) -> bool:
+    """Return whether the workload has an image that fails in the dump, and so in simulations."""
+    config = failure.trace.config
+    return any(
+        container.image in config.bad_images
+        for workload in all_pod_sources(Manifests(config.objects))
+        if workload.kind_and_key == failure.about
+        for _, container in containers_of(workload)
     )
 
 

@@ -67,7 +67,9 @@ MAX_OUTAGE_RERUNS = 3
 MIN_PARALLEL_WORK = 60
 """Operations times pods below which worker processes cost more than they save."""
 
-CAPACITY_INVARIANTS = ("planned_node_drain_completes", "workload_reaches_desired_ready_pods")
+_READY_PODS_INVARIANT = "workload_reaches_desired_ready_pods"
+
+CAPACITY_INVARIANTS = ("planned_node_drain_completes", _READY_PODS_INVARIANT)
 """Invariants reported for single drains only. Two drains may just remove too much capacity."""
 
 DISRUPTIVE_OPERATIONS = (
@@ -105,11 +107,25 @@ class OperationFailure:
         """The name of the violated invariant."""
         return self.trace.invariant
 
+    @property
+    def cause(self) -> str:
+        """What distinguishes it from the failures of the same operation on other nodes."""
+        return _cause_of(self.plan.kind, self.invariant, self.evidence)
+
     def with_triggers_of(self, later: OperationFailure) -> OperationFailure:
         """Add the triggers of a like failure: one drain may lack cpu, and another memory."""
         if len({trigger_for_reasons(reasons_in(each.evidence)) for each in (self, later)}) > 1:
             return self
         return evolve(self, triggers=tuple(sorted({*self.triggers, *later.triggers})))
+
+
+def _cause_of(kind: OperationKind, invariant: str, evidence: Sequence[str]) -> str:
+    """Return what the pods wait for after nodes are removed, or "" for any other failure.
+
+    One drain may leave a workload without a node, and another without its volume.
+    """
+    is_distinct = kind in DISRUPTIVE_OPERATIONS and invariant == _READY_PODS_INVARIANT
+    return trigger_for_reasons(reasons_in(evidence)) if is_distinct else ""
 
 
 @frozen
@@ -145,7 +161,7 @@ class OperationsResult:
 
 @define
 class _OperationRunner:
-    """Runs the operations, and collects failures by operation type, invariant and object.
+    """Runs the operations, and collects failures by operation type, invariant, object and cause.
 
     The settings are explained in ``simulate_operations``, and the results in ``OperationsResult``.
     In the methods, ``base`` is the run of the converged cluster from which each operation starts,
@@ -162,7 +178,7 @@ class _OperationRunner:
     all_traces: bool = True
     kinds: Container[OperationKind] = tuple(OperationKind)
     model: Model[Any] = field(factory=lambda: model_named(OPERATIONS_MODEL))
-    outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
+    outcomes: dict[tuple[OperationKind, str, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
     possible: int = 0
     is_at_rest: bool = False
@@ -275,7 +291,7 @@ class _OperationRunner:
 
     def _record(self, failures: Iterable[OperationFailure]) -> None:
         for each in failures:
-            key = each.plan.kind, each.invariant, each.about
+            key = each.plan.kind, each.invariant, each.about, each.cause
             if self._is_new(*key):
                 self.outcomes[key] = each
             elif first := self.outcomes.get(key):
@@ -290,7 +306,11 @@ class _OperationRunner:
     ) -> Iterator[OperationFailure]:
         """Yield a failure for each object in the run's violation that is new or adds triggers."""
         invariant, by_object = run.findings[0].invariant.name, group_evidence(run)
-        new = [name for name in by_object if self._is_new(plan.kind, invariant, name)]
+        keys = {
+            name: (plan.kind, invariant, name, _cause_of(plan.kind, invariant, lines))
+            for name, lines in by_object.items()
+        }
+        new = [name for name, key in keys.items() if self._is_new(*key)]
         is_about_capacity = (
             invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
         )
@@ -298,7 +318,7 @@ class _OperationRunner:
         if small is not None and is_about_capacity:
             return
         for name, lines in by_object.items():
-            if (first := self.outcomes.get((plan.kind, invariant, name))) and first.triggers:
+            if (first := self.outcomes.get(keys[name])) and first.triggers:
                 triggers = tuple(observed_triggers(run, name, lines))
                 yield evolve(first, evidence=lines, triggers=triggers)
         if not new:
@@ -318,18 +338,17 @@ class _OperationRunner:
                 plan, name, trace, evidence, summarize_run(single), owner, others, triggers
             )
 
-    def _is_new(self, kind: OperationKind, invariant: str, name: str) -> bool:
+    def _is_new(self, kind: OperationKind, invariant: str, name: str, cause: str) -> bool:
         """Return whether a failure is new, and does not also occur at startup or in one drain."""
         if kind is OperationKind.DRAINS and (
             invariant in CAPACITY_INVARIANTS
-            or (OperationKind.DRAIN, invariant, name) in self.outcomes
+            or (OperationKind.DRAIN, invariant, name, cause) in self.outcomes
         ):
             return False
         if kind is OperationKind.FAILING and invariant != "planned_node_drain_completes":
             return False
-        return all(
-            (each, invariant, name) not in self.outcomes for each in (kind, OperationKind.REST)
-        )
+        earlier = (kind, invariant, name, cause), (OperationKind.REST, invariant, name, "")
+        return self.outcomes.keys().isdisjoint(earlier)
 
 
 def _without_orphaned_budgets(

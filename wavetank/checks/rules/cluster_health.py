@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
+from wavetank.checks.findings import FormerId, ManifestFinding, Severity, refine_trigger
+from wavetank.checks.locations import object_index
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.failing_containers import (
@@ -20,6 +21,7 @@ from wavetank.manifests.inventory.failing_containers import (
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
+from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
 
 CONTAINERS_FAILING = FindingType(
     "containers-failing", "Containers are not running", "containers do not run", is_blocking=True
@@ -30,6 +32,9 @@ DELETION_STUCK = FindingType(
 )
 
 OUT_OF_MEMORY_ADVICE = "raise the memory limit, or reduce the container's memory usage"
+
+_BACK_OFF_BY_REASON = {"ErrImagePull": "ImagePullBackOff", "RunContainerError": "CrashLoopBackOff"}
+"""The kubelet alternates between a failed attempt and its back-off, so a dump may show either."""
 
 
 def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -43,32 +48,43 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
     groups: dict[tuple[str, str, str], list[FailingContainer]] = {}
     for each in find_failing_containers(manifests):
         workload = workload_of(manifests, each.pod)
-        groups.setdefault((workload, each.name, each.why), []).append(each)
-    for (workload, name, why), containers in groups.items():
+        cause = _BACK_OFF_BY_REASON.get(each.why, each.why)
+        groups.setdefault((workload, each.name, cause), []).append(each)
+    for (workload, name, cause), containers in groups.items():
         worst = max(containers, key=lambda each: each.restarts)
+        pod, why = kind_and_key_of(worst.pod), worst.why
         restarts = f", {format_count(worst.restarts, 'restart')}" if worst.restarts else ""
         last = f", last terminated with {worst.last}" if worst.last else ""
         pods = format_count(len(containers), "pod")
-        subject = f"{pods} of {workload}" if workload != kind_and_key_of(worst.pod) else workload
+        subject = f"{pods} of {workload}" if workload != pod else workload
         yield ManifestFinding(
             CONTAINERS_FAILING,
             (f"container {name} of {subject}: {why}{restarts}{last}",),
             OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
             subject=name,
-            triggers=[refine_trigger(f"container {name} {why}", name)],
-            about=kind_and_key_of(worst.pod),
+            triggers=[refine_trigger(f"container {name} {cause}", name)],
+            about=workload,
+            mentions=(pod,),
+            former_id=FormerId(pod),
         )
 
 
 def workload_of(manifests: Manifests, pod: Pod) -> str:
-    """Return the kind and key of the pod's workload: the Deployment, if its ReplicaSet is known."""
-    owner = controller_of(pod)
-    if owner is None:
+    """Return the kind and key of the pod's workload, or of a bare or static pod itself.
+
+    ReplicaSets and Jobs have generated names, so their own controller stands for them.
+    """
+    owner, namespace = controller_of(pod), pod.metadata.namespace
+    if owner is None or owner.kind == "Node":
         return kind_and_key_of(pod)
-    for rs in manifests.of_kind("ReplicaSet") if owner.kind == "ReplicaSet" else ():
-        if rs.metadata.uid == owner.uid:
-            owner = controller_of(rs) or owner
-    return f"{owner.kind} {pod.metadata.namespace}/{owner.name}"
+    kind, name = owner.kind, owner.name
+    parent = object_index(manifests).named(f"{kind} {namespace}/{name}")
+    suffix = f"-{pod.metadata.labels.get(POD_TEMPLATE_HASH_LABEL)}"
+    if kind in ("ReplicaSet", "Job") and parent and (top := controller_of(parent)):
+        kind, name = top.kind, top.name
+    elif kind == "ReplicaSet" and name.endswith(suffix):
+        kind, name = "Deployment", name.removesuffix(suffix)
+    return f"{kind} {namespace}/{name}"
 
 
 def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:

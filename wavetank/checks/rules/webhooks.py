@@ -15,7 +15,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
+from wavetank.checks.findings import FormerId, ManifestFinding, Severity, describe_similar_objects
 from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
 from wavetank.manifests import Manifests
@@ -140,12 +140,15 @@ def _register_webhooks_experiment(
 
 
 def check_webhook_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield one finding for all webhooks whose Service reference fails for the same reason."""
-    groups: dict[tuple[str, str, bool], list[_FailClosedWebhook]] = {}
+    """Yield one finding for all webhooks whose call of one Service fails for the same reason."""
+    groups: dict[tuple[str, tuple[str, str, bool]], list[_FailClosedWebhook]] = {}
+    first_service_by_fault: dict[tuple[str, str, bool], str] = {}
     for hook in _fail_closed_webhooks(manifests):
         if fault := _diagnose_backend(manifests, hook):
-            groups.setdefault(fault, []).append(hook)
-    for (why, advice, is_certain), hooks in groups.items():
+            groups.setdefault((hook.service_key, fault), []).append(hook)
+            first_service_by_fault.setdefault(fault, hook.service_key)
+    for (service_key, fault), hooks in groups.items():
+        (why, advice, is_certain), first_service = fault, first_service_by_fault[fault]
         admission = AdmissionPolicy(manifests)
         blocked = [
             each.title
@@ -178,6 +181,10 @@ def check_webhook_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             Severity.WRONG if is_error else Severity.WARNING,
             about=kind_and_key_of(first.configuration),
             subject=f"Service {first.service_key}",
+            # Existing files accept it as a part of the first Service's finding.
+            former_id=FormerId(f"webhook {first.name}", f"Service {first_service}")
+            if service_key != first_service
+            else None,
             missing=_missing_backend_name(first),
             experiment=_register_webhooks_experiment([first], loses_pods=False),
             field_path=f"webhooks[{first.position}].clientConfig.service",
