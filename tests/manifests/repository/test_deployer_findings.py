@@ -1,5 +1,6 @@
 """``check`` reports what keeps Flux from reconciling, also if no rendered object changes."""
 
+import json
 import shutil
 import subprocess
 
@@ -341,3 +342,48 @@ def test_a_cluster_that_only_deploys_to_another_is_checked(kustomize):
 
     assert check(files("")) == []
     assert check_change({}, files(depends("absent"))) == [(MISSING, "error")]
+
+
+def generating(*paths):
+    directories = ", ".join(f"{{path: {each}}}" for each in ("web", *paths))
+    generator = f"{{git: {{repoURL: '{URL}', revision: HEAD, directories: [{directories}]}}}}"
+    source = f"source: {{repoURL: '{URL}', path: '{{{{path}}}}'}}"
+    spec = f"{{project: default, {source}, destination: {{name: in-cluster, namespace: web}}}}"
+    template = f"{{metadata: {{name: '{{{{path.basename}}}}'}}, spec: {spec}}}"
+    return gitops_object("ApplicationSet", f"generators: [{generator}], template: {template}")
+
+
+def application(more):
+    source = f"source: {{repoURL: '{URL}', path: web}}, destination: {{name: in-cluster}}"
+    return gitops_object("Application", f"project: default, {source}, {more}")
+
+
+def cycle_through(*names):
+    entries = ", ".join(f"{{name: {each}}}" for each in names)
+    return sync(f"dependsOn: [{entries}]") + "".join(sync(depends("web"), e) for e in names)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("type_id", "old", "new"),
+    [
+        (MISSING, sync(depends("one")), sync("dependsOn: [{name: one}, {name: second}]")),
+        ("flux-field-invalid", sync("first: 1"), sync("first: 1, second: 1")),
+        ("flux-dependency-cycle", cycle_through("first"), cycle_through("first", "second")),
+        ("argocd-unknown-field", application("first: 1"), application("first: 1, second: 1")),
+        ("argocd-matches-nothing", generating("first"), generating("first", "second")),
+    ],
+)
+def test_second_cause_is_neither_accepted_nor_in_the_base(kustomize, capsys, type_id, old, new):
+    def stable_ids(*flags):
+        main(["check", ".", "--format=json", "--strict", "--steps=1", "--no-timelines", *flags])
+        causes = json.loads(capsys.readouterr().out)["causes"]
+        return [each["stable_id"] for each in causes if each["id"] == type_id]
+
+    empty = {"first/empty.yaml": "", "second/empty.yaml": ""} if "cycle" in type_id else {}
+    commit_base(layout(old) | empty)
+    (known,) = stable_ids()
+    write(layout(new))
+    (added,) = stable_ids(f"--accept={known}")
+    assert "second" in added
+    assert stable_ids("--base=HEAD") == [added]
