@@ -16,7 +16,7 @@ from wavetank.checks.findings import (
     covering_triggers,
     describe_similar_objects,
 )
-from wavetank.checks.locations import ObjectIndex, object_index
+from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, ObjectIndex, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.core.support.errors import did_you_mean, truncate_name
 from wavetank.manifests import Manifests
@@ -83,8 +83,12 @@ class Acceptance:
 
     def has_trigger(self, trigger: str) -> bool:
         """Return whether it lists this trigger or a broader one, or accepts all."""
-        listed = {self.trigger, *self.trigger.split(TRIGGER_SEPARATOR)}
-        return not self.trigger or not listed.isdisjoint(covering_triggers(trigger))
+        listed = _delimited(self.trigger)  # not split, since a trigger may contain the separator
+        return not self.trigger or any(_delimited(e) in listed for e in covering_triggers(trigger))
+
+
+def _delimited(text: str) -> str:
+    return f"{TRIGGER_SEPARATOR}{text}{TRIGGER_SEPARATOR}"
 
 
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
@@ -117,26 +121,41 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
     kept: list[ManifestFinding] = []
     accepted = list(checked.accepted)
     for finding in checked.causes:
-        main_object = index.subject_name(finding)
-        names = (main_object, *finding.others)
-        remaining = [
-            (name, trigger)
-            for trigger in finding.all_triggers
-            for entries in ([each for each in acceptances if each.has_trigger(trigger)],)
-            for name in names
-            if finding.undecided or not _is_accepted(finding, name, entries, index)
-        ]
-        if remaining:
+        remaining, *former = (_unaccepted(each, acceptances, index) for each in _forms_of(finding))
+        if remaining and all(former):
+            main_object = index.subject_name(finding)
             objects, triggers = map(set, zip(*remaining, strict=True))
             if triggers < finding.triggers:
                 line = f"a part is accepted, but not: {TRIGGER_SEPARATOR.join(sorted(triggers))}"
                 finding = evolve(finding, story=(*finding.story, line), triggers=triggers)
-            unaccepted = [name for name in names if name in objects]
+            unaccepted = [name for name in (main_object, *finding.others) if name in objects]
             kept.append(_without_accepted_objects(finding, unaccepted, main_object))
         else:
             reasons = (e.reason for e in acceptances if e.reason and _matches(e, finding, index))
             accepted.append(evolve(finding, accepted_because=next(reasons, "")))
     return evolve(checked, causes=tuple(kept), accepted=tuple(accepted))
+
+
+def _forms_of(finding: ManifestFinding) -> Iterator[ManifestFinding]:
+    """Yield the finding, and then the same under its former id if it has one."""
+    yield finding
+    if former := finding.former_id:
+        triggers = [former.trigger] if former.trigger else finding.triggers
+        yield evolve(finding, about=former.object, triggers=triggers)
+
+
+def _unaccepted(
+    finding: ManifestFinding, acceptances: Sequence[Acceptance], index: ObjectIndex
+) -> list[tuple[str, str]]:
+    """Return the pairs of an object and a trigger for which the finding is not accepted."""
+    remaining = []
+    for trigger in finding.all_triggers:
+        entries = [e for e in acceptances if e.has_trigger(trigger) and not finding.undecided]
+        for name in (index.subject_name(finding), *finding.others):
+            owners = (name, *_workloads_in_trigger(finding, trigger))
+            if not any(_is_accepted(finding, each, entries, index) for each in owners):
+                remaining.append((name, trigger))
+    return remaining
 
 
 def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acceptance]:
@@ -146,10 +165,22 @@ def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acce
     trigger = "" if trigger.endswith("/") else trigger  # "Pod shop/" stands for any pod
     names = (index.subject_name(finding), *finding.others)
     titles = (name if (obj := index.named(name)) is None else _title(name, obj) for name in names)
+    triggers = dict.fromkeys(titles, trigger)
+    for name in finding.mentions:
+        if own := [e for e in finding.all_triggers if name in _workloads_in_trigger(finding, e)]:
+            triggers.setdefault(name, TRIGGER_SEPARATOR.join(own))
     return [
-        Acceptance(type_id, glob.escape(title), trigger=trigger, reason=finding.type.headline)
-        for title in dict.fromkeys(titles)
+        Acceptance(type_id, glob.escape(title), trigger=text, reason=finding.type.headline)
+        for title, text in triggers.items()
     ]
+
+
+def _workloads_in_trigger(finding: ManifestFinding, trigger: str) -> list[str]:
+    """Return the workload of a trigger such as ``cpu for WORKLOAD``, in a finding about several.
+
+    Which of them comes first depends on their replicas, so each can accept its own triggers.
+    """
+    return [] if finding.about else [e for e in finding.mentions if trigger.endswith(f" for {e}")]
 
 
 def _title(name: str, obj: Any) -> str:
@@ -166,12 +197,31 @@ def unused_acceptances(checked: CheckResult, acceptances: Sequence[Acceptance]) 
 
 def _matches(acceptance: Acceptance, finding: ManifestFinding, index: ObjectIndex) -> bool:
     """Return whether it covers any object of the finding, or a workload that one selects."""
-    if not finding.type.is_called(acceptance.id):
-        return False
+    return finding.type.is_called(acceptance.id) and any(
+        acceptance.covers(each, title)
+        for each in _forms_of(finding)
+        for title in _all_titles(each, index)
+    )
+
+
+def _all_titles(finding: ManifestFinding, index: ObjectIndex) -> list[str]:
     names = [index.subject_name(finding), *finding.others]
+    names += (name for each in finding.triggers for name in _workloads_in_trigger(finding, each))
     objects = [obj for obj in map(index.named, names) if obj is not None]
     objects += [each for obj in objects for each in index.workloads_behind(obj)]
-    return any(acceptance.covers(finding, e) for e in (*names, *map(kind_and_key_of, objects)))
+    titles = (title for name in names for title in _titles_of(finding, name, index))
+    return [*titles, *map(kind_and_key_of, objects)]
+
+
+def _titles_of(finding: ManifestFinding, name: str, index: ObjectIndex) -> list[str]:
+    """Return the names under which one of a finding's objects can be accepted.
+
+    A merged finding names its first workload by a Service. That id holds if another comes first.
+    """
+    if (obj := index.named(name)) is None:
+        return [name]
+    is_merged = name in finding.others and finding.type.id in WORKLOAD_FIELDS_BY_FINDING
+    return [name, kind_and_key_of(obj), *(index.services_selecting(obj) if is_merged else ())]
 
 
 def _is_accepted(
@@ -184,7 +234,7 @@ def _is_accepted(
 
     obj = index.named(name)
     selected = [kind_and_key_of(each) for each in index.workloads_behind(obj)]
-    titles = (name,) if obj is None else (name, kind_and_key_of(obj))
+    titles = _titles_of(finding, name, index)
     return any(map(is_covered, titles)) or (bool(selected) and all(map(is_covered, selected)))
 
 

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.constraint_triggers import SCHEDULING_TRIGGER
+from wavetank.checks.constraint_triggers import ADMISSION_TRIGGER, SCHEDULING_TRIGGER
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
 from wavetank.checks.findings import (
     ManifestFinding,
@@ -67,7 +67,13 @@ from wavetank.invariants.statements import (
     reasons_in,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.manifests.inventory.container_settings import containers_of
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
+)
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
@@ -195,13 +201,18 @@ BUDGET_WAITS_FOR_PODS = _FindingTemplate(
 
 BUDGET_WITHOUT_SCALE = _FindingTemplate(DRAIN_BLOCKED, INTEGER_BUDGET_ADVICE)
 
+_NO_POD_REASONS = frozenset(
+    (FailureReason.REJECTED, FailureReason.UNSCHEDULABLE, FailureReason.CLAIM_UNBOUND)
+)
+"""The reasons for which a pod reaches no node, whatever its containers would do there."""
+
 
 def merge_findings(
     causes: Sequence[ManifestFinding], outcomes: Sequence[OperationFailure]
 ) -> Iterator[ManifestFinding]:
     """Yield the static findings with their reproductions, then what only a simulation found."""
     unmatched = {
-        (_template_for_failure(failure).name, failure.about): failure for failure in outcomes
+        (_template_for_failure(each).name, each.about, each.cause): each for each in outcomes
     }
     never_ready = {
         each.about: each
@@ -209,7 +220,7 @@ def merge_findings(
         if _template_for_failure(each).type == PODS_NEVER_READY
     }
     for cause in causes:
-        failure = unmatched.pop((cause.name, cause.about), None)
+        failure = unmatched.pop((cause.name, cause.about, ""), None)
         if cause.is_a(PODS_UNSCHEDULABLE):
             mentioned = (each for name, each in never_ready.items() if name in cause.mentions)
             # In a run, another pod may take the capacity that was counted for a DaemonSet.
@@ -246,7 +257,10 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
     if is_same_object and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
         return True
     if failure.invariant == "planned_node_drain_completes":
-        has_overlap = cause.is_a(PDB_OVERLAP)
+        is_about_budget = failure.about.startswith("PodDisruptionBudget ")
+        has_overlap = cause.is_a(PDB_OVERLAP) and (
+            failure.about in cause.triggers or not is_about_budget
+        )
         return has_overlap or (
             is_same_object and cause.is_a(DRAIN_BLOCKED, DRAIN_DEPENDS_ON_OPERATOR)
         )
@@ -258,9 +272,10 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         )
     if failure.invariant != "workload_reaches_desired_ready_pods":
         return False
-    if kind is OperationKind.REST and (
-        cause.is_a(CONTAINERS_FAILING) or (is_same_object and cause.is_a(MISSING_KEY))
-    ):
+    if kind is OperationKind.REST and cause.is_a(CONTAINERS_FAILING):
+        has_no_pod = reasons_in(failure.evidence) & _NO_POD_REASONS
+        return not has_no_pod and (is_same_object or _uses_failing_image(failure))
+    if kind is OperationKind.REST and is_same_object and cause.is_a(MISSING_KEY):
         return True
     if kind is OperationKind.ROLLOUT and is_same_object and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
@@ -281,6 +296,17 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         kind is OperationKind.REST
         and cause.is_a(PODS_UNSCHEDULABLE)
         and FailureReason.UNSCHEDULABLE in reasons
+    )
+
+
+def _uses_failing_image(failure: OperationFailure) -> bool:
+    """Return whether the workload has an image that fails in the dump, and so in simulations."""
+    config = failure.trace.config
+    return any(
+        container.image in config.bad_images
+        for workload in all_pod_sources(Manifests(config.objects))
+        if workload.kind_and_key == failure.about
+        for _, container in containers_of(workload)
     )
 
 
@@ -389,7 +415,7 @@ def _finding_from_failure(failure: OperationFailure) -> ManifestFinding:
         about_nodes=template.about_nodes,
         assumes=template.assumes,
         about=failure.about,
-        triggers=["admission"] if template.type == PODS_REJECTED else failure.triggers,
+        triggers=[ADMISSION_TRIGGER] if template.type == PODS_REJECTED else failure.triggers,
         shown=failure.trace,
         happened=failure.happened,
         blames=_blamed_fields(failure),
