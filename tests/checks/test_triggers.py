@@ -901,9 +901,12 @@ def test_failing_container_hides_no_startup_failure_of_another_workload(check):
         found = check([node("a", "8"), workload(), failing_pod("web-1-a"), *others])
         return {(each["id"], each["about"]) for each in found if each["severity"] == "error"}
 
-    assert about(workload(name="same-image")) == {(FAILING, WEB)}
+    assert about(workload(name="same-image")) == {(FAILING, "Pod default/web-1-a")}
     rejected = sized("2", name="db")
-    assert about(MAX_CPU, rejected) == {(FAILING, WEB), ("pods-rejected", "Deployment default/db")}
+    assert about(MAX_CPU, rejected) == {
+        (FAILING, "Pod default/web-1-a"),
+        ("pods-rejected", "Deployment default/db"),
+    }
 
 
 NO_BACKEND = "webhook-no-backend"

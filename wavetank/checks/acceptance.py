@@ -121,8 +121,8 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
     kept: list[ManifestFinding] = []
     accepted = list(checked.accepted)
     for finding in checked.causes:
-        remaining, *former = (_unaccepted(each, acceptances, index) for each in _forms_of(finding))
-        if remaining and all(former):
+        remaining, *others = (_unaccepted(each, acceptances, index) for each in _forms_of(finding))
+        if remaining and all(others):
             main_object = index.subject_name(finding)
             objects, triggers = map(set, zip(*remaining, strict=True))
             if triggers < finding.triggers:
@@ -137,11 +137,12 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
 
 
 def _forms_of(finding: ManifestFinding) -> Iterator[ManifestFinding]:
-    """Yield the finding, and then the same under its former id if it has one."""
+    """Yield the finding, and then the same under its stable and its former id."""
     yield finding
+    if finding.stable_object:
+        yield evolve(finding, about=finding.stable_object)
     if former := finding.former_id:
-        triggers = [former.trigger] if former.trigger else finding.triggers
-        yield evolve(finding, about=former.object, triggers=triggers)
+        yield evolve(finding, about=former.object, triggers=[former.trigger])
 
 
 def _unaccepted(
@@ -163,7 +164,7 @@ def acceptances_for(finding: ManifestFinding, manifests: Manifests) -> list[Acce
     index, type_id = object_index(manifests), finding.type.id
     trigger = TRIGGER_SEPARATOR.join(finding.all_triggers)
     trigger = "" if trigger.endswith("/") else trigger  # "Pod shop/" stands for any pod
-    names = (index.subject_name(finding), *finding.others)
+    names = (finding.stable_object or index.subject_name(finding), *finding.others)
     titles = (name if (obj := index.named(name)) is None else _title(name, obj) for name in names)
     triggers = dict.fromkeys(titles, trigger)
     for name in finding.mentions:

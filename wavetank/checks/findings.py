@@ -86,13 +86,10 @@ class Fix:
 
 @frozen
 class FormerId:
-    """The object and trigger under which earlier versions reported a finding.
-
-    An empty ``trigger`` stands for the finding's own.
-    """
+    """The object and trigger under which earlier versions reported a finding."""
 
     object: str
-    trigger: str = ""
+    trigger: str
 
 
 def _finding_type_name(kind: FindingType | str) -> str:
@@ -126,6 +123,7 @@ class ManifestFinding:
       as a port or a key. By default that is ``missing``.
     - ``triggers``: the faults that it stands for, such as permissions, each of which must be
       accepted. By default that is the subject. Unlike it, they are no part of the identity.
+    - ``stable_object``: the object in its id, if ``about`` has a generated name, as a pod does.
     - ``former_id``: another id that accepts it, because existing files have that one.
     - ``missing``: kind and key of the absent object, if that is the cause.
     - ``meant``: kind and key of the object of the input that was evidently meant in its place.
@@ -156,6 +154,7 @@ class ManifestFinding:
     place: SourceLocation | None = field(default=None, kw_only=True)
     subject: str = field(default="", kw_only=True)
     triggers: frozenset[str] = field(default=frozenset(), converter=_string_set, kw_only=True)
+    stable_object: str = field(default="", kw_only=True)
     former_id: FormerId | None = field(default=None, kw_only=True)
     missing: str = field(default="", kw_only=True)
     meant: str = field(default="", kw_only=True)

@@ -274,7 +274,9 @@ def _finding_explains_failure(cause: ManifestFinding, failure: OperationFailure)
         return False
     if kind is OperationKind.REST and cause.is_a(CONTAINERS_FAILING):
         has_no_pod = reasons_in(failure.evidence) & _NO_POD_REASONS
-        return not has_no_pod and (is_same_object or _uses_failing_image(failure))
+        return not has_no_pod and (
+            cause.stable_object == failure.about or _uses_failing_image(failure)
+        )
     if kind is OperationKind.REST and is_same_object and cause.is_a(MISSING_KEY):
         return True
     if kind is OperationKind.ROLLOUT and is_same_object and cause.is_a(VOLUME_BLOCKS_ROLLOUT):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import FormerId, ManifestFinding, Severity, refine_trigger
+from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.locations import object_index
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
@@ -63,9 +63,8 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
             OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
             subject=name,
             triggers=[refine_trigger(f"container {name} {cause}", name)],
-            about=workload,
-            mentions=(pod,),
-            former_id=FormerId(pod),
+            about=pod,
+            stable_object=workload,
         )
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import FormerId, ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.cluster_health import workload_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.plurals import format_count
@@ -94,7 +94,7 @@ def _report_live_pod_gate(
         gate_condition is None or gate_condition.reason not in IN_PROGRESS_REASONS
     )
     pods = f"{len(blocked_pods)} of {format_count(total, 'pod')} of {name}"
-    pod = kind_and_key_of(blocked_pods[0])
+    owner = blocked_pods[0] if workload is None else workload.template_of
     return ManifestFinding(
         READINESS_GATE_CLOSED,
         (f"readiness gate {gate} keeps {pods} from being ready: {why}",),
@@ -102,10 +102,9 @@ def _report_live_pod_gate(
         if gate_condition is None
         else "resolve what the condition reports, or remove the gate",
         Severity.WRONG if is_certain else Severity.WARNING,
-        about=name,
+        about=kind_and_key_of(owner),
         subject=gate,
-        mentions=(pod,) if workload is None else (),
-        former_id=FormerId(pod),
+        stable_object=name if workload is None else "",
         experiment=None if workload is None else _closed_gate_experiment(workload, gate),
         field_path="" if workload is None else f"{pod_spec_path(workload)}.readinessGates",
     )
