@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import contextmanager
+from functools import partial
+from math import inf
 from typing import Any
 
 from attrs import evolve
@@ -45,6 +47,12 @@ from wavetank.programs.operators.search_order import PlanWithFaults as PlanWithF
 from wavetank.programs.operators.search_order import SearchOrder
 from wavetank.programs.operators.strategy import OperatorStrategy
 from wavetank.programs.operators.summary import OperatorHuntCoverage
+from wavetank.programs.operators.time_limit import (
+    GRACE_PERIOD_S,
+    OutOfTimeError,
+    is_time_limit_reached,
+    time_limit,
+)
 from wavetank.programs.operators.triage import TriageStrategy
 from wavetank.programs.operators.user_operations import (
     GeneratedUser,
@@ -68,6 +76,16 @@ RESYNC_GRACE_S = 900
 """Extra simulated seconds in which an operator may repair a wrong final state."""
 
 
+class RevisableOracle(FinalStateOracle):
+    """An oracle whose fault-free runs can be made again."""
+
+    def forget(self, operations: Operations, only: OperatorRun | None = None) -> None:
+        """Drop the fault-free run of these operations, unless it is another than ``only``."""
+        reference = self._references.get(operations)
+        if reference is not None and (only is None or reference.outcome is only):
+            del self._references[operations]
+
+
 class OperatorHunt:
     """A search for bugs in one operator.
 
@@ -79,7 +97,7 @@ class OperatorHunt:
     - ``has_upgrade``: whether the runner has an old version, from which upgrades are tested.
     """
 
-    oracle_type = FinalStateOracle
+    oracle_type = RevisableOracle
 
     def __init__(
         self,
@@ -122,6 +140,8 @@ class OperatorHunt:
         self._samples = SampleScreening(self._create_samples, self.oracle)
         self._usual_rejections: set[Symptom | None] = set()
         self._seed, self._is_judging_samples = 0, False
+        self._current_runs: list[OperatorRun] = []
+        self._unconfirmed: dict[str, None] = {}
 
     def _order_runs(self) -> None:
         self.screening = UserOperationScreening(self.user, self.oracle)
@@ -133,11 +153,9 @@ class OperatorHunt:
         self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
     ) -> OperatorRun:
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
-        schedule = FaultSchedule(plan.seed, given, without=self.without)
-        outcome = self.runner.run(config or self.config, plan.operations, schedule)
+        outcome = self._run_in_time(self.runner, config or self.config, plan, given)
         if self._first is None and outcome.written_files:
-            schedule = FaultSchedule(plan.seed, given, without=self.without)
-            again = self.runner.run(config or self.config, plan.operations, schedule)
+            again = self._run_in_time(self.runner, config or self.config, plan, given)
             reject_leftover_state(self.runner.name, outcome, again)
         outcome.cluster.selected = self.invariants
         outcome.cluster.usual_rejections = self._usual_rejections
@@ -148,6 +166,23 @@ class OperatorHunt:
         self.steps += len(outcome.cluster.session.run.actions)
         self.refused |= dict.fromkeys(outcome.cluster.refused)
         self.missing_rules |= outcome.cluster.permissions.missing
+        return outcome
+
+    def _run_in_time(
+        self,
+        runner: OperatorRunner,
+        config: KubeConfig,
+        plan: OperatorPlan,
+        given: tuple[InjectedFault, ...] | None,
+    ) -> OperatorRun:
+        """Make one run. Raises ``OutOfTimeError`` if the time limit prevents it or ends it."""
+        if is_time_limit_reached():
+            raise OutOfTimeError
+        schedule = FaultSchedule(plan.seed, given, without=self.without)
+        outcome = runner.run(config, plan.operations, schedule)
+        if outcome.cluster.is_cut_short and is_time_limit_reached():
+            raise OutOfTimeError
+        self._current_runs.append(outcome)
         return outcome
 
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
@@ -171,6 +206,7 @@ class OperatorHunt:
             is_decided = self.oracle.judge(plan, outcome)
             self.has_injected |= bool(outcome.faults) and not outcome.cluster.skipped_fault
         self.undecided += not is_decided
+        self._current_runs.append(outcome)  # it may come from the cache
         if plan.operations in self._order.operations:
             self.notes |= dict.fromkeys(outcome.cluster.notes)
         if outcome.cluster.leases and not self.runner.supports_failover:
@@ -200,15 +236,19 @@ class OperatorHunt:
         """
         loop = SearchLoop(evolve(budget, of_cpu=False), findings)  # another process does the work
         strategy = self._strategy(loop, seed)
-        if known is None:
-            loop.run(strategy, on_progress)
-            found = strategy.found
-        else:
+        search: OperatorStrategy | TriageStrategy = strategy
+        if known is not None:
             self.ledger = FindingLedger(
                 known, self.oracle, self._systematic_runs, accepts_all=accepts_all
             )
-            loop.run(TriageStrategy(self, strategy, self.ledger, findings), on_progress)
-            found = self.ledger.counterexamples
+            search = TriageStrategy(self, strategy, self.ledger, findings)
+        with time_limit(None if budget.seconds is None else partial(self._must_stop, loop)):
+            try:
+                loop.run(search, on_progress)
+            except OutOfTimeError:
+                self.abandon_attempt()
+                self._unconfirmed.setdefault("the time ran out; give the hunt a larger --timeout")
+        found = self.ledger.counterexamples if self.ledger else strategy.found
         if found and self._first:  # it may be why the operator took that path
             for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
                 self.notes[f"still pending without faults: {pod}"] = None
@@ -229,7 +269,7 @@ class OperatorHunt:
             tuple(self.refused),
             not self._has_effects and not loop.is_interrupted,
             self._first.cluster.never_found if self._first else (),
-            (*self.screening.doubts, *(() if found else self._shortfall())),
+            (*self.screening.doubts, *self._unconfirmed, *(() if found else self._shortfall())),
             self._coverage(),
             self._first,
             unanswered=tuple(self.unanswered),
@@ -240,6 +280,39 @@ class OperatorHunt:
             skipped=tuple(self._samples.skipped),
             undecided_edits=open_edits,
         )
+
+    # -- The time limit ---------------------------------------------------------------------------
+
+    def _must_stop(self, loop: SearchLoop) -> bool:
+        """Return whether to stop the current run. The very first one is always finished."""
+        if not (loop.is_out_of_time and self.runs):
+            return False
+        if self._order.single_faults and not self.suspicions():
+            return True
+        limit = inf if loop.budget.seconds is None else loop.budget.seconds
+        return loop.seconds >= limit + GRACE_PERIOD_S
+
+    def begin_attempt(self) -> None:
+        """Note that all runs so far are judged, and that their findings are recorded."""
+        self._current_runs = []
+
+    def suspicions(self) -> dict[str, str]:
+        """Return the invariants that the runs of the current attempt violate, with evidence."""
+        return {
+            name: "; ".join(each.cluster.evidence(name)[:1])
+            for each in reversed(self._current_runs)
+            for name in each.cluster.broken
+        }
+
+    def abandon_attempt(self, attempt: PlanWithFaults | None = None) -> None:
+        """Count the current attempt as not made. A violation in its runs rules out a pass."""
+        for name, evidence in self.suspicions().items():
+            self._unconfirmed[f"suspected, but not confirmed in time: {name}: {evidence}"] = None
+        for each in self._current_runs:
+            self.oracle.forget(each.operations, each)
+        if attempt is not None:
+            self._order.forget(attempt)
+        self.begin_attempt()
 
     def _systematic_runs(self) -> list[Operations]:
         alone = (self._creation_plan(each).operations for each in self._samples.failing)
@@ -325,14 +398,15 @@ class OperatorHunt:
         """Run and judge a plan with time for a resync. Return None if either is impossible."""
         if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
             return None
-        outcome = runner.run(self.config, plan.operations, FaultSchedule(plan.seed, plan.faults))
+        outcome = self._run_in_time(runner, self.config, plan, plan.faults)
         self.runs += 1
         self.steps += len(outcome.cluster.session.run.actions)
         return outcome if self.oracle.judge(plan, outcome) else None
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
-        return first_difference(outcome, self.run(plan, plan.faults))
+        with time_limit(None):
+            return first_difference(outcome, self.run(plan, plan.faults))
 
     def is_spent(self, loop: SearchLoop) -> bool:
         """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
@@ -352,7 +426,10 @@ class OperatorHunt:
 
     def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the plans that a search runs, in order."""
-        yield from self._order.attempts(seed, lambda: loop.is_out_of_time)
+        try:
+            yield from self._order.attempts(seed, lambda: loop.is_out_of_time)
+        except OutOfTimeError:
+            self.abandon_attempt()
 
     def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
         """Count a run of the search. Without faults, also note what keeps it from being a pass."""

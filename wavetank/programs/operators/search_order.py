@@ -275,6 +275,10 @@ class SearchOrder:
                     known.add(point[0])
                     yield plan, (crashes[point],)
 
+    def forget(self, attempt: PlanWithFaults) -> None:
+        """Count an attempt as not made, because it has not run to its end."""
+        self._tried.discard(attempt)
+
     def _untried(self, attempts: Iterable[PlanWithFaults]) -> Iterator[PlanWithFaults]:
         for each in attempts:
             if each not in self._tried:

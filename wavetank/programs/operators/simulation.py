@@ -24,6 +24,7 @@ from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.exec_streams import open_exec_stream
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.records import MIN_HEARTBEAT_INTERVAL_S
+from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.operators.upgrades import describe_restarts
 from wavetank.programs.operators.user_operations import UserOperation
@@ -191,6 +192,7 @@ class OperatorSimulation(OperatorCluster):
             len(self.log) > MAX_REQUESTS_AND_DELIVERIES
             or len(self.writes) > MAX_WRITES
             or self._is_spinning()
+            or is_time_limit_reached()
         ):
             self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
             self.is_cut_short = True

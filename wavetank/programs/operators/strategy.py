@@ -14,6 +14,7 @@ from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.plan import OperatorPlan, attach_plan
 from wavetank.programs.operators.results import OperatorCounterexample
 from wavetank.programs.operators.shrinking import shrink_candidates
+from wavetank.programs.operators.time_limit import OutOfTimeError
 from wavetank.search.causes import Cause
 from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.shrinker import shrink_greedily
@@ -49,6 +50,7 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
 
     - ``found``: the counterexamples so far.
     - ``is_same_finding``: a further condition on the runs to which a violation is shrunk.
+    - ``must_shrink``: whether shrinking goes on in the grace period after the time limit.
     - ``differs``: how the last run diverged when it was repeated, or "".
     """
 
@@ -57,6 +59,7 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
         self.found: list[OperatorCounterexample] = []
         self.differs = ""
         self.is_same_finding: Callable[[FailedPlan], bool] = lambda failed: True
+        self.must_shrink = False
         self._last_run: tuple[OperatorPlan, OperatorRun] | None = None
 
     def trials(self) -> Generator[Iterable[Violation[FailedPlan]], None, None]:
@@ -73,10 +76,17 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
             yield plan, (), self._hunt.judged(plan, ())
         with closing(self._hunt.plans(self._seed, self._loop)) as plans:
             for plan, given in plans:
-                outcome = self._hunt.judged(plan, given)
+                try:
+                    outcome = self._hunt.judged(plan, given)
+                except OutOfTimeError:
+                    self._hunt.abandon_attempt((plan, given))
+                    if self._hunt.is_spent(self._loop):
+                        return
+                    continue  # forks may have results yet
                 self._hunt.note_attempt(plan, given)
                 self._last_run = evolve(plan, faults=outcome.faults), outcome
                 yield plan, given, outcome
+                self._hunt.begin_attempt()
 
     def repeat(self, violation: Violation[FailedPlan]) -> Violation[FailedPlan] | None:
         """Drop a violation that goes away with time, for example at a periodic resync."""
@@ -97,12 +107,20 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
             is_same = causes & violation.causes and self.is_same_finding(failed)
             return Violation(causes, failed) if is_same else None
 
-        return shrink_greedily(
-            violation,
-            lambda best: ((each, each) for each in shrink_candidates(best.example.plan)),
-            reproduce,
-            lambda: hunt.runs >= run_limit,
-        )
+        def should_stop() -> bool:
+            if self._loop.is_out_of_time and not self.must_shrink:
+                raise OutOfTimeError
+            return hunt.runs >= run_limit
+
+        try:
+            yield from shrink_greedily(
+                violation,
+                lambda best: ((each, each) for each in shrink_candidates(best.example.plan)),
+                reproduce,
+                should_stop,
+            )
+        except OutOfTimeError:
+            hunt.notes["the time limit cut shrinking short"] = None
 
     def save(self, violation: Violation[FailedPlan]) -> None:
         """Add a counterexample, with a trace that carries its plan."""

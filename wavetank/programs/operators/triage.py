@@ -10,6 +10,7 @@ from attrs import evolve
 
 from wavetank.programs.operators.findings import FindingLedger, Sighting
 from wavetank.programs.operators.strategy import FailedPlan, OperatorStrategy
+from wavetank.programs.operators.time_limit import time_limit
 from wavetank.programs.operators.user_operations import GeneratedUser
 from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 
@@ -65,11 +66,13 @@ class TriageStrategy(SearchStrategy[FailedPlan]):
             return name in (each._replace(resource=name.resource) for each in others)
 
         self._stages.is_same_finding = keeps_trigger if sighting.is_systematic else lambda _: True
+        self._stages.must_shrink = not sighting.is_systematic  # its id may be an accepted one
         try:
             for simpler in self.shrink(best):
                 best = simpler
         finally:
-            shrunk = ledger.sightings(best.example.plan, best.example.outcome)
+            with time_limit(None):
+                shrunk = ledger.sightings(best.example.plan, best.example.outcome)
             same = next((each for each in shrunk if each.causes & sighting.causes), sighting)
             if sighting.is_systematic:
                 same = evolve(sighting, samples=same.samples)

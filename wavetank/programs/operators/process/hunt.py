@@ -8,7 +8,7 @@ In real time, long timers are not reached, so a violation that one of them could
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
 from typing import Any, cast
 
@@ -24,10 +24,9 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS, OperatorCluster
 from wavetank.programs.operators.findings import FINAL_STATE_INVARIANT as FINAL_STATE_INVARIANT
-from wavetank.programs.operators.hunt import OperatorHunt, PlanWithFaults
+from wavetank.programs.operators.hunt import OperatorHunt, PlanWithFaults, RevisableOracle
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import RESTART_OPERATION, wait_operation
-from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.runner import ProcessRunner
 from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
@@ -35,6 +34,7 @@ from wavetank.programs.operators.process.simulation import ProcessSimulation, Wa
 from wavetank.programs.operators.results import OperatorCounterexample
 from wavetank.programs.operators.status import custom_resources_in, unhealthy_status_signals
 from wavetank.programs.operators.strategy import FailedPlan, OperatorStrategy
+from wavetank.programs.operators.time_limit import OutOfTimeError
 from wavetank.programs.operators.user_operations import Operations, UserOperationSource
 from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.search.causes import Cause
@@ -72,8 +72,8 @@ class ReproductionRate:
         return f"{self.violated} of {self.runs}"
 
 
-class _RevisableOracle(FinalStateOracle):
-    """An oracle whose expectations can be read during a run, and made again."""
+class _ProcessOracle(RevisableOracle):
+    """An oracle whose expectations can be read during a run."""
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
         """Return the fault-free run. What it creates on a schedule is not expected of others."""
@@ -89,9 +89,6 @@ class _RevisableOracle(FinalStateOracle):
     def expected(self, operations: Operations) -> StateEntries | None:
         reference = self._references.get(operations)
         return None if reference is None else reference.expected
-
-    def forget(self, operations: Operations) -> None:
-        self._references.pop(operations, None)
 
 
 def _matches_final_state(cluster: OperatorCluster, expected: StateEntries) -> bool:
@@ -127,7 +124,7 @@ class ProcessHunt(OperatorHunt):
     - ``premature``: those that were not reported because a longer timer could end them.
     """
 
-    oracle_type = _RevisableOracle
+    oracle_type = _ProcessOracle
 
     def __init__(
         self,
@@ -155,7 +152,7 @@ class ProcessHunt(OperatorHunt):
             invariants=invariants,
             has_upgrade=bool(old_command),
         )
-        self._oracle = cast(_RevisableOracle, self.oracle)
+        self._oracle = cast(_ProcessOracle, self.oracle)
         self.max_runs = max_runs
         self.on_run: Callable[[str], None] = lambda phase: None
         self.repetitions: dict[tuple[str, OperatorPlan], ReproductionRate] = {}
@@ -401,8 +398,11 @@ class _ProcessStrategy(OperatorStrategy):
         """Shrink with short waits, and yield the result only if it repeats with full patience."""
         with self._hunt.in_phase("shrinking"):
             simpler = list(super().shrink(violation))
-        for plan, _, name in (each.example for each in (*simpler[-1:], violation)):
-            if (again := self._hunt.repeat(plan, name, violation.causes)) is not None:
-                failed = FailedPlan(plan, again, name)
-                yield Violation(failed.causes, failed)
-                return
+        is_late = self._loop.is_out_of_time
+        candidates = simpler[-1:] if is_late else [*simpler[-1:], violation]
+        with suppress(OutOfTimeError):
+            for plan, _, name in (each.example for each in candidates):
+                if again := self._hunt.repeat(plan, name, violation.causes, stop_early=is_late):
+                    failed = FailedPlan(plan, again, name)
+                    yield Violation(failed.causes, failed)
+                    return

@@ -20,6 +20,7 @@ from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.search_order import PlanWithFaults
+from wavetank.programs.operators.time_limit import OutOfTimeError
 from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.search.causes import Cause
 from wavetank.search.hunts.loop import SearchLoop
@@ -51,6 +52,7 @@ class ParallelProcessHunt(ProcessHunt):
         self.jobs = jobs
         self._pending: dict[ForkedCall[_AttemptReport], PlanWithFaults] = {}
         self._reported: dict[PlanWithFaults, dict[str, str]] = {}
+        self._to_repeat: dict[str, str] = {}
 
     def is_spent(self, loop: SearchLoop) -> bool:
         """Return False: the plans end instead, once every run that has begun is judged."""
@@ -75,11 +77,11 @@ class ParallelProcessHunt(ProcessHunt):
                 self._pending.popitem()[0].close()
 
     def _delegate(self, attempt: PlanWithFaults) -> bool:
-        self.oracle.fault_free(attempt[0])
-        self.on_run(self._phase)
         try:
+            self.oracle.fault_free(attempt[0])
+            self.on_run(self._phase)
             self._pending[ForkedCall(partial(self._report, *attempt))] = attempt
-        except OSError:  # no more processes
+        except (OSError, OutOfTimeError):  # no more processes, or no more time
             return False
         self.runs += 1
         return True
@@ -91,11 +93,12 @@ class ParallelProcessHunt(ProcessHunt):
         self.on_run = lambda phase: None
         self.steps, self.undecided, self.unrepeated = 0, 0, []
         runs, expected = self.runs, self._oracle.expected(plan.operations)
-        outcome = self.judged(plan, given)
-        cluster, names = outcome.cluster, outcome.cluster.broken
-        if ledger := self.ledger:
-            sightings = ledger.sightings(plan, outcome, is_random=given is None)
-            names = tuple(each.id.invariant for each in sightings if not ledger.is_seen(each))
+        self.begin_attempt()
+        try:
+            violations = self._new_violations(plan, given)
+        except OutOfTimeError:
+            if not (violations := self.suspicions()):
+                raise
         return _AttemptReport(
             self.runs - runs,
             self.steps,
@@ -107,9 +110,19 @@ class ParallelProcessHunt(ProcessHunt):
             self.missing_rules,
             self.unrepeated,
             self.premature,
-            {name: "; ".join(cluster.evidence(name)[:1]) for name in names},
+            violations,
             self._oracle.expected(plan.operations) is not expected,
         )
+
+    def _new_violations(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None
+    ) -> dict[str, str]:
+        outcome = self.judged(plan, given)
+        cluster, names = outcome.cluster, outcome.cluster.broken
+        if ledger := self.ledger:
+            sightings = ledger.sightings(plan, outcome, is_random=given is None)
+            names = tuple(each.id.invariant for each in sightings if not ledger.is_seen(each))
+        return {name: "; ".join(cluster.evidence(name)[:1]) for name in names}
 
     def _collect(self, timeout: float | None) -> Iterator[PlanWithFaults]:
         """Count the attempts that have ended, and yield those that this process must repeat."""
@@ -136,9 +149,18 @@ class ParallelProcessHunt(ProcessHunt):
                 self.undecided += report.undecided
                 self.note_attempt(*attempt)
 
+    def begin_attempt(self) -> None:
+        """Also forget what a fork has seen in the last attempt."""
+        super().begin_attempt()
+        self._to_repeat = {}
+
+    def suspicions(self) -> dict[str, str]:
+        """Add what a fork has seen in the attempt that this process is repeating."""
+        return self._to_repeat | super().suspicions()
+
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
         """Run and judge a plan. A violation that only a fork has seen rules out a pass."""
-        reported = self._reported.pop((plan, given), {})
+        reported = self._to_repeat = self._reported.pop((plan, given), {})
         outcome = super().judged(plan, given)
         lost = (name for name in reported if name not in outcome.cluster.broken)
         self.unrepeated += [f"{name}: {reported[name]}" for name in lost]

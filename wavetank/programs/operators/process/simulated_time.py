@@ -38,6 +38,7 @@ from wavetank.programs.operators.simulation import (
     IDLE_HEARTBEAT_S,
     OPERATION_INTERVAL_S,
 )
+from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.go_clock import GO_RUNTIME_ENV, UncontrollableError
 from wavetank.programs.serve.handler import IncomingRequest
@@ -226,7 +227,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
                 return pod.process.clock.now - INITIAL_CLOCK_TIME + timer
             else:
                 pause = min(1.5 * pause, _LONGEST_POLL_S)
-            if self.spent > deadline:
+            if self.spent > deadline or is_time_limit_reached():
                 raise CutShortError
 
     def _awaits_child(self) -> bool:

@@ -40,6 +40,7 @@ from wavetank.programs.operators.simulation import (
     QUIET_PERIOD_S,
     OperatorSimulation,
 )
+from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.process_group import ProcessGroup
@@ -289,7 +290,7 @@ class ProcessSimulation(OperatorSimulation):
 
     def _serve(self) -> None:
         """Handle the operator's traffic for a moment, and measure how long it is idle."""
-        if self.spent > self._deadline:
+        if self.spent > self._deadline or is_time_limit_reached():
             raise CutShortError
         interval = min(max(POLL_INTERVAL_S, self._silence / 10), 5 * POLL_INTERVAL_S)
         interval = min(interval, _FIRST_POLL_S + self._silence)

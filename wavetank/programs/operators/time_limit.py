@@ -1,0 +1,36 @@
+"""The time limit of a hunt, as its runs see it.
+
+Judging one plan can take many runs, in the oracle and in the screening. They all go through
+``OperatorHunt.run``, which raises :class:`OutOfTimeError`, so none of those need to know the limit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+GRACE_PERIOD_S = 30.0
+"""Seconds beyond the limit in which a hunt may screen its samples, or confirm a violation."""
+
+_condition: ContextVar[Callable[[], bool] | None] = ContextVar("time_limit", default=None)
+
+
+class OutOfTimeError(Exception):
+    """A run was not started or not finished, because the hunt must end."""
+
+
+@contextmanager
+def time_limit(is_reached: Callable[[], bool] | None) -> Iterator[None]:
+    """Cut the block's runs short once ``is_reached`` returns True. None lifts the limit."""
+    token = _condition.set(is_reached)
+    try:
+        yield
+    finally:
+        _condition.reset(token)
+
+
+def is_time_limit_reached() -> bool:
+    """Return whether the current run must stop."""
+    is_reached = _condition.get()
+    return is_reached is not None and is_reached()
