@@ -1,15 +1,23 @@
 """What operators ship with: kustomizations, demanding samples, pod webhooks and strict clients."""
 
+import json
 import shutil
 import sys
 from unittest.mock import Mock
 
 import pytest
 
-from tests.programs.operators.support import CASES, EXAMPLES, hunt_for, run_creation_scenario
+from tests.programs.operators.support import (
+    CASES,
+    EXAMPLES,
+    case_config,
+    hunt_for,
+    run_creation_scenario,
+)
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.served.final_state import describe_final_differences
 from wavetank.programs.operators.installation import load_operator_cluster
+from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
@@ -93,6 +101,29 @@ def test_a_kustomization_is_rendered(tmp_path):
     (tmp_path / "kustomization.yaml").write_text("namePrefix: my-\nresources: [site.yaml]")
     (site,) = custom_resources_of(load_operator_cluster([str(tmp_path)]))
     assert site.metadata.name == "my-home"
+
+
+def test_a_manager_that_is_scaled_to_zero_comes_last(tmp_path):
+    workload = MANAGER.partition("---")[0].replace("name: operator,", "name: old-operator,")
+    retired = workload.replace("\nspec:\n", "\nspec:\n  replicas: 0\n")
+    (path := tmp_path / "all.yaml").write_text("---".join((retired, MANAGER, f"\n{SITE}")))
+    config = load_operator_cluster([str(path)])
+    assert manager_in_config(config).title == "Deployment default/operator"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("version", "is_missing"),
+    [("console.example.org/v1", True), ("example.com/v2", False), ("batch/v1beta1", False)],
+)
+def test_an_exit_for_want_of_a_kind_names_its_definition(version, is_missing):
+    error = json.dumps({"error": f'no matches for kind "Plugin" in version "{version}"'})
+    hunt = ProcessHunt([sys.executable, "-Sc", f"raise SystemExit({error!r})"], case_config())
+    with pytest.raises(BadInput, match="exited with code 1") as raised:
+        run_creation_scenario(hunt)
+    advice = "no kind Plugin in console.example.org; add its CustomResourceDefinition"
+    assert str(raised.value).count("CustomResourceDefinition") == is_missing
+    assert (advice in str(raised.value)) == is_missing
 
 
 def test_only_generated_nodes_are_fitted_to_the_samples(tmp_path):

@@ -1,6 +1,7 @@
 """A hunt ends soon after its time limit, and claims nothing that it had no time to establish."""
 
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -59,7 +60,7 @@ def python_hunt(folder, body):
 
 def process_hunt(folder, body, monkeypatch, jobs=1):
     monkeypatch.setattr("wavetank.programs.operators.process.hunt.MIN_QUIET_PERIOD_S", 0.1)
-    with open(path := write_operator(folder, body), "a") as file:
+    with Path(path := write_operator(folder, body)).open("a") as file:
         file.write("main()\n")
     config = case_config(controllers="garbagecollector")
     return ParallelProcessHunt([sys.executable, "-S", path], config, patience=0.15, jobs=jobs)

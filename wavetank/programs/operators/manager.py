@@ -64,7 +64,7 @@ def find_manager(objects: Sequence[Any]) -> ManagerWorkload | None:
     """Return the workload that is most evidently the operator, or None.
 
     The evidence is, in this order: the annotation, a role for the custom resources, kubebuilder's
-    label, and the name.
+    label, and the name. Among equals, one that is scaled to zero comes last.
     """
     policy, groups = RbacPolicy(objects), _crd_api_groups(objects)
     ranked = []
@@ -83,7 +83,9 @@ def find_manager(objects: Sequence[Any]) -> ManagerWorkload | None:
         )
         if any(evidence) and chosen != "false":
             is_main = is_named and "webhook" not in meta["name"]
-            ranked.append(((bool(chosen), bool(granted & groups), *evidence, is_main), manager))
+            is_running = workload["spec"].get("replicas") != 0
+            rank = bool(chosen), bool(granted & groups), *evidence, is_main, is_running
+            ranked.append((rank, manager))
     return max(ranked, key=lambda each: each[0])[1] if ranked else None
 
 

@@ -8,6 +8,7 @@ so a busy or paused machine makes a run longer, but does not end it early.
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
@@ -44,6 +45,7 @@ from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.process_group import ProcessGroup
+from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, FaultSchedule, InjectedFault
 from wavetank.programs.serve.faults import OTHER_CLIENT, request_pattern
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
@@ -68,6 +70,10 @@ MAX_DIGESTED_STEPS = 500
 MAX_USER_RETRIES = 4
 """Number of times a user repeats a conflicting request before the faults stop."""
 
+_NO_KIND_MATCH = re.compile(
+    r'no matches for kind \\*"(\w+)\\*" in (?:group|versions?) \[?\\*"([\w-]+\.[\w.-]+)'
+)
+"""``NoKindMatchError`` of k8s.io/apimachinery/pkg/api/meta/errors.go, also in a JSON log."""
 _ROUND_TRIP_S = CONTROLLER_DELAY_S + 5 * NETWORK_LATENCY_S
 """Simulated seconds from a request to the delivery of the watch events that it causes."""
 _FIRST_POLL_S = 0.002
@@ -468,7 +474,7 @@ class ProcessSimulation(OperatorSimulation):
 
     def _note_exit(self) -> None:
         reason = f"exited with code {self.process.exit_code}"
-        error = self.process.error(reason)
+        error = BadInput(f"{self.process.error(reason)}{self._describe_missing_kinds()}")
         if not self.has_connected and not self.fate.struck:
             raise error
         self.exits.append(str(error))
@@ -476,6 +482,18 @@ class ProcessSimulation(OperatorSimulation):
         self._late_exits += self.fate.is_over or not self.fate.struck
         self.kill(RESTART_DELAY_S)
         self._note_activity()
+
+    def _describe_missing_kinds(self) -> str:
+        """Return a line for each kind of another project that the operator has not discovered."""
+        rows = served_kinds(self.session.definitions())
+        served = {row.api_version.partition("/")[0] for row in rows}
+        found = _NO_KIND_MATCH.findall(self.process.log_from(0).decode(errors="replace"))
+        return "".join(
+            f"\nthe cluster has no kind {kind} in {group}; add its CustomResourceDefinition to the "
+            "manifests"
+            for kind, group in dict.fromkeys(found)
+            if group not in served
+        )
 
     def _expire_leases(self) -> None:
         """Delete the operator's Leases, or leader election would wait for them in real time."""
