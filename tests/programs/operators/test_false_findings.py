@@ -127,3 +127,25 @@ def test_module_patched_into_a_library_applies_at_every_start(tmp_path, monkeypa
         hunt_for(tmp_path, source), write_fault(f"POST {MAPS}", "killed")
     )
     assert [each.metadata.name for each in outcome.cluster.created] == ["patched"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("after_crash", "is_wrong"), [("Saved", False), ("Lost", True)])
+def test_a_scheduled_change_is_no_effect_of_the_fault_that_prolongs_a_run(
+    tmp_path, after_crash, is_wrong
+):
+    source = f"""
+    STARTED = time.time() % 3600
+
+    def reconcile(site):
+        for name in ("first", "second"):
+            ask("POST", MAPS, child(site, name))
+        is_due = time.time() % 3600 > 340
+        set_status(site, phase=({after_crash!r} if STARTED > 1 else "Saved") if is_due else "Set")
+    """
+    hunt = hunt_for(tmp_path, source)
+    crash = write_fault("POST */configmaps", "killed", 140)
+    outcome = run_creation_scenario(hunt, crash)
+    assert outcome.cluster.broken == ("operator_converges_to_fault_free_state",)
+    later = hunt.run_patiently(OperatorPlan(0, outcome.operations, (crash,)))
+    assert bool(later.cluster.broken) == is_wrong

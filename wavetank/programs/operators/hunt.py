@@ -24,7 +24,11 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
 from wavetank.programs.operators.field_coverage import untested_fields
-from wavetank.programs.operators.findings import FindingLedger, undecided_edits
+from wavetank.programs.operators.findings import (
+    FINAL_STATE_INVARIANT,
+    FindingLedger,
+    undecided_edits,
+)
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.permissions import MissingRule
@@ -141,6 +145,7 @@ class OperatorHunt:
         self._usual_rejections: set[Symptom | None] = set()
         self._seed, self._is_judging_samples = 0, False
         self._current_runs: list[OperatorRun] = []
+        self._changes_with_time: dict[Operations, set[str]] = {}
         self._unconfirmed: dict[str, None] = {}
 
     def _order_runs(self) -> None:
@@ -398,10 +403,35 @@ class OperatorHunt:
         """Run and judge a plan with time for a resync. Return None if either is impossible."""
         if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
             return None
+        outcome = self._run_longer(runner, plan)
+        cluster = outcome.cluster
+        if not self.oracle.judge(plan, outcome):
+            return None
+        if FINAL_STATE_INVARIANT in cluster.broken:
+            differences = set(cluster.evidence(FINAL_STATE_INVARIANT))
+            if differences <= self._later_changes(runner, plan):
+                cluster.keep_findings({*cluster.broken} - {FINAL_STATE_INVARIANT})
+        return outcome
+
+    def _run_longer(self, runner: OperatorRunner, plan: OperatorPlan) -> OperatorRun:
         outcome = self._run_in_time(runner, self.config, plan, plan.faults)
         self.runs += 1
         self.steps += len(outcome.cluster.session.run.actions)
-        return outcome if self.oracle.judge(plan, outcome) else None
+        return outcome
+
+    def _later_changes(self, runner: OperatorRunner, plan: OperatorPlan) -> set[str]:
+        """Return how a longer fault-free run differs from the usual one, as evidence says it.
+
+        A fault delays the end of a run. What then happens on a schedule is not its effect.
+        """
+        if plan.operations not in self._changes_with_time:
+            outcome = self._run_longer(runner, evolve(plan, faults=()))
+            cluster, name = outcome.cluster, FINAL_STATE_INVARIANT
+            cluster.judge("" if cluster.is_cut_short else self.oracle.expectation(plan, outcome))
+            changes = cluster.evidence(name) if name in cluster.broken else ()
+            self._changes_with_time[plan.operations] = set(changes)
+            cluster.selected = ()  # those are no violation
+        return self._changes_with_time[plan.operations]
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
