@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 import shlex
 from collections.abc import Sequence
 from functools import partial
@@ -11,7 +12,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from attrs import asdict
+from attrs import asdict, evolve
 
 from wavetank.cli.operator_findings import FindingReport, print_ids
 from wavetank.cli.operator_manifests import (
@@ -250,7 +251,10 @@ def print_coverage_gaps(result: Any) -> None:
         print_line(note)
     if result.found:
         return
-    for line in result.coverage.lines() if result.fault_free else ():
+    coverage = result.coverage
+    if result.unanswered and result.fault_free and result.fault_free.cluster.is_blocked:
+        coverage = evolve(coverage, untested_fields=())  # they would bury the one cause
+    for line in coverage.lines() if result.fault_free else ():
         print_line(line)
     for doubt in result.doubts:
         print_line(doubt, style="bold")
@@ -307,8 +311,14 @@ def _without_kopf_internal_writes(timeline: Sequence[tuple[float, str]]) -> list
 
 
 def _collapse_retry_loops(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
-    """Replace the repetitions of a retry loop by their count."""
-    texts, start = [text for _, text in timeline], 0
+    """Replace the repetitions of a retry loop by their count. A logged error may count them."""
+    texts = [
+        re.sub(r"(?<=#)\d+|(?<=attempt )\d+|(?<=retry )\d+", "", text, flags=re.IGNORECASE)
+        if text.startswith("the operator logs")
+        else text
+        for _, text in timeline
+    ]
+    start = 0
     kept: list[tuple[float, str]] = []
     while start < len(texts):
         for length in range(1, MAX_RETRY_LOOP_LINES + 1):

@@ -56,6 +56,25 @@ def test_retries_for_an_object_that_the_manifests_lack_are_no_violation(tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("name", "is_awaited"), [("login", True), ("login-2", False)])
+def test_an_object_that_is_read_once_and_logged_as_missing_is_awaited(tmp_path, name, is_awaited):
+    source = f"""{KOPF_LIKE}
+asked = []
+def reconcile(site):
+    if not asked:
+        asked.append(ask("GET", SECRETS + "/login"))
+        print("ERROR cannot read Secret '{name}': 404", flush=True)
+    retry_later(site)
+"""
+    hunt = hunt_for(tmp_path, source)
+    if is_awaited:
+        with pytest.raises(BadInput, match="does not find Secret default/login; add what it needs"):
+            run_creation_scenario(hunt)
+    else:
+        assert run_creation_scenario(hunt).cluster.broken == ("operator_eventually_stops_writing",)
+
+
+@pytest.mark.slow
 def test_retries_for_a_missing_object_are_a_violation_on_request(tmp_path):
     hunt = hunt_for(
         tmp_path, retrying_operator_source(("GET", "/api/v1/nodes/none")), invariants=[RESTS]
@@ -131,6 +150,38 @@ def test_a_retry_loop_is_printed_once(capsys):
     print_timeline(list(enumerate(["start", *["try", "fail"] * 5, "end", "end"])))
     lines = [line.partition(" s  ")[2] for line in capsys.readouterr().out.splitlines()]
     assert lines == ["start", "try", "fail", "(the last 2 lines repeat 4 more times)", "end", "end"]
+
+
+def test_a_retry_loop_that_counts_its_attempts_is_printed_once(capsys):
+    errors = [f"the operator logs an error: attempt #{each}/9 failed" for each in range(1, 10)]
+    others = [f"the operator logs an error: member {each} failed" for each in range(3)]
+    print_timeline(list(enumerate([*errors, *others])))
+    lines = [line.partition(" s  ")[2] for line in capsys.readouterr().out.splitlines()]
+    assert lines == [errors[0], "(the last line repeats 8 more times)", *others]
+
+
+@pytest.mark.slow
+def test_an_unreachable_application_is_not_blamed_on_the_budget(tmp_path, capsys):
+    source = """
+    def reconcile(site):
+        ask("POST", MAPS, child(site, "home"))
+        try:
+            HTTPConnection("broker.example.test").request("GET", "/")
+        except OSError:
+            pass
+    """
+    assert run_hunt(write_operator_file(tmp_path, source), "--steps", "1") == 3
+    output = capsys.readouterr().out
+    assert "cannot resolve broker.example.test" in output and "mock_http" in output
+    assert "larger budget" not in output and "the hunt ended first" not in output
+
+
+@pytest.mark.slow
+def test_a_kopf_module_without_resource_handlers_is_explained(tmp_path, capsys):
+    pytest.importorskip("kopf", reason="pip install kopf")
+    (path := tmp_path / "app.py").write_text("import kopf\n@kopf.on.startup()\ndef go(**_): pass")
+    assert run_hunt(path) == 2
+    assert "registers no handler for a resource; import the modules" in capsys.readouterr().err
 
 
 def test_handler_state_is_bookkeeping_under_any_prefix():

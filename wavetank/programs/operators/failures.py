@@ -232,6 +232,13 @@ class OperatorFailures:
             for r in self.rejections.values()
         )
 
+    def has_logged_missing(self, name: str) -> bool:
+        """Return whether an error that no change has followed says that ``name`` is not found."""
+        mention = re.compile(rf"(?<![\w.-]){re.escape(name)}(?![\w-])")
+        return any(
+            _NOT_FOUND_ERROR.search(line) and mention.search(line) for line in self._lines.values()
+        )
+
     def is_stuck_on(self, rejection: RejectedRequest) -> bool:
         """Return whether the operator takes a 404 or 409 for an error, and keeps retrying."""
         if rejection.attempts < FUTILE_RETRY_THRESHOLD - 1:

@@ -262,6 +262,9 @@ class OperatorHunt:
             self.oracle, [e for e in self._order.operations if e not in explained]
         )
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
+        # No budget helps an operator that cannot reach its application even in the first run.
+        is_blocked = bool(self.undecided and self._first and not self.oracle.can_judge(self._first))
+        shortfall = () if found or is_blocked else self._shortfall()
         return OperatorHuntResult(
             found[0] if found else None,
             self.runs,
@@ -274,7 +277,7 @@ class OperatorHunt:
             tuple(self.refused),
             not self._has_effects and not loop.is_interrupted,
             self._first.cluster.never_found if self._first else (),
-            (*self.screening.doubts, *self._unconfirmed, *(() if found else self._shortfall())),
+            (*self.screening.doubts, *self._unconfirmed, *shortfall),
             self._coverage(),
             self._first,
             unanswered=tuple(self.unanswered),

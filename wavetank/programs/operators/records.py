@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -261,7 +262,10 @@ class RunRecords:
 
     @property
     def awaited(self) -> tuple[str, ...]:
-        """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
+        """Those of ``never_found`` that the operator was retrying, to no effect, at the end.
+
+        Its retries need not request an object again if it has logged its absence as an error.
+        """
         failures = self.failures
         stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
         if names := [
@@ -274,7 +278,12 @@ class RunRecords:
             self.last_effect is not None and self._is_recent(self.last_effect)
         ):
             return ()
-        return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
+        return tuple(
+            name
+            for name in self.never_found
+            if self._is_recent(self._not_found[name])
+            or failures.has_logged_missing(re.split("[ /]", name)[-1])
+        )
 
     @property
     def has_rejections(self) -> bool:

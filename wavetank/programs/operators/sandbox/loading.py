@@ -79,6 +79,11 @@ def load_operator(
     is_package = path is None and hasattr(module, "__path__")
     if is_package and importlib.util.find_spec(f"{name}.__main__"):
         return load_operator(f"{name}.__main__", None, on_entry, watched)
+    if kopf is not None:
+        raise InvalidOperatorError(
+            f"{name}: not an operator: it imports kopf, but registers no handler for a resource; "
+            "import the modules that have those handlers"
+        )
     raise InvalidOperatorError(
         f"{name}: not an operator: expected kopf handlers, a function `main()`, or an "
         '`if __name__ == "__main__"` block'
