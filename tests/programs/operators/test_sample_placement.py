@@ -34,12 +34,13 @@ def test_a_generated_node_has_the_name_that_a_sample_gives(tmp_path):
 
 def test_a_named_storage_class_is_generated_unless_the_manifests_have_one(tmp_path):
     def classes(more):
-        spec = "{disks: [{storageClass: fast}, {storageClassName: ''}, {storageClass: '-'}]}"
+        spec = "{disks: [{storageClass: fast}, {storageClassName: ''}, {storageClass: '-'}], "
+        spec += "storage: {volumes: [{class: slow}]}, ingress: {class: nginx}}"
         objects = _cluster_for(tmp_path, spec, more).objects
         return {each.metadata.name for each in objects if each.kind == "StorageClass"}
 
     own = "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: a}, provisioner: a}"
-    assert classes("") == {"wavetank", "fast"}
+    assert classes("") == {"wavetank", "fast", "slow"}
     assert classes(f"---\n{own}") == {"wavetank", "a"}
 
 

@@ -68,11 +68,11 @@ def with_node_names_of_samples(config: KubeConfig) -> KubeConfig:
 def with_storage_classes_of_samples(config: KubeConfig) -> KubeConfig:
     """Return the cluster with each StorageClass that a custom resource names."""
     present = {each.metadata.name for each in config.objects if each.kind == "StorageClass"}
-    missing = _names_in_samples(config, "storageClass", "storageClassName") - present
+    missing = _names_in_samples(config, "storageClass", "storageClassName", "storage.class")
     expanding = DEFAULT_STORAGE_CLASS.rest.set("allowVolumeExpansion", True)
     added = (
         evolve(DEFAULT_STORAGE_CLASS, metadata=ObjectMeta(name, ""), rest=expanding)
-        for name in sorted(missing)
+        for name in sorted(missing - present)
     )
     return evolve(config, objects=(*config.objects, *added))
 
@@ -102,9 +102,11 @@ def _nested_map_entries(data: Any, field: str) -> Iterator[tuple[str, Any]]:
 
 
 def _nested_values(data: Any, field: str) -> Iterator[Any]:
+    """Yield the values of ``field`` at any depth. ``a.b`` is a ``b`` at any depth in an ``a``."""
+    first, _, inner = field.partition(".")
     if isinstance(data, Mapping):
-        if field in data:
-            yield data[field]
+        if first in data:
+            yield from _nested_values(data[first], inner) if inner else (data[first],)
         data = list(data.values())
     for each in data if isinstance(data, list | tuple) else ():
         yield from _nested_values(each, field)
