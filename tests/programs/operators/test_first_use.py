@@ -56,14 +56,24 @@ def test_retries_for_an_object_that_the_manifests_lack_are_no_violation(tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "is_awaited"), [("login", True), ("login-2", False)])
-def test_an_object_that_is_read_once_and_logged_as_missing_is_awaited(tmp_path, name, is_awaited):
+@pytest.mark.parametrize(
+    ("name", "then", "is_awaited"),
+    [
+        ("login", "set_status(site, phase='Failed')", True),
+        ("login", "ask('POST', MAPS, child(site, 'defaults'))", False),
+        ("login-2", "pass", False),
+    ],
+)
+def test_an_object_that_is_read_once_and_logged_as_missing_is_awaited(
+    tmp_path, name, then, is_awaited
+):
     source = f"""{KOPF_LIKE}
 asked = []
 def reconcile(site):
     if not asked:
         asked.append(ask("GET", SECRETS + "/login"))
-        print("ERROR cannot read Secret '{name}': 404", flush=True)
+        print("ERROR cannot read Secret '{name}'", flush=True)
+        {then}
     retry_later(site)
 """
     hunt = hunt_for(tmp_path, source)

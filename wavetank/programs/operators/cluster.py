@@ -181,6 +181,7 @@ class OperatorCluster(RunRecords):
         is_needed = code == 404 and is_resource_path and request.method != "DELETE"
         if is_needed and (name := describe_not_found(request, self._rows())):
             self._not_found[name], self._needs[name] = self.clock(), target
+            self._created_before[name] = len(self.created)
         if code == 501:  # exec, logs, port forwarding
             self.note_refusal(describe_unsupported_request(path))
         if fault is not None and fault.what == "elsewhere":

@@ -116,6 +116,7 @@ class OperatorFailures:
         self._offset = 0
         self._errors: Counter[str] = Counter()
         self._lines: dict[str, str] = {}
+        self._all_lines: set[str] = set()
         self._sent: dict[str, list[float]] = {}
 
     def note_response(
@@ -168,6 +169,7 @@ class OperatorFailures:
         key = _NUMBER_OR_ID_PATTERN.sub("", line)
         self._errors[key] = self._errors.pop(key, 0) + 1
         self.last_error, self._lines[key] = self.quote(line), line
+        self._all_lines.add(line)
 
     def quote(self, line: str) -> str:
         """Return a line of the log as reports show it."""
@@ -232,12 +234,10 @@ class OperatorFailures:
             for r in self.rejections.values()
         )
 
-    def has_logged_missing(self, name: str) -> bool:
-        """Return whether an error that no change has followed says that ``name`` is not found."""
+    def has_error_about(self, name: str) -> bool:
+        """Return whether any error that the operator has logged in this run mentions ``name``."""
         mention = re.compile(rf"(?<![\w.-]){re.escape(name)}(?![\w-])")
-        return any(
-            _NOT_FOUND_ERROR.search(line) and mention.search(line) for line in self._lines.values()
-        )
+        return any(map(mention.search, self._all_lines))
 
     def is_stuck_on(self, rejection: RejectedRequest) -> bool:
         """Return whether the operator takes a 404 or 409 for an error, and keeps retrying."""

@@ -315,7 +315,8 @@ class OperatorHunt:
     def abandon_attempt(self, attempt: PlanWithFaults | None = None) -> None:
         """Count the current attempt as not made. A violation in its runs rules out a pass."""
         for name, evidence in self.suspicions().items():
-            self._unconfirmed[f"suspected, but not confirmed in time: {name}: {evidence}"] = None
+            doubt = f"suspected, but not confirmed in time: {name}: {evidence}"
+            self._unconfirmed[f"{doubt}; give the hunt a larger --timeout"] = None
         for each in self._current_runs:
             self.oracle.forget(each.operations, each)
         if attempt is not None:

@@ -104,6 +104,7 @@ class RunRecords:
         self.notes: list[str] = []
         self._ended: float | None = None
         self._not_found: dict[str, float] = {}
+        self._created_before: dict[str, int] = {}
         self._needs: dict[str, str] = {}
         self._existed: set[str] = set()
         self._updated: dict[str, float] = {}
@@ -264,7 +265,8 @@ class RunRecords:
     def awaited(self) -> tuple[str, ...]:
         """Those of ``never_found`` that the operator was retrying, to no effect, at the end.
 
-        Its retries need not request an object again if it has logged its absence as an error.
+        Its retries need not request an object again if it has logged an error about it, and has
+        created nothing since.
         """
         failures = self.failures
         stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
@@ -282,7 +284,10 @@ class RunRecords:
             name
             for name in self.never_found
             if self._is_recent(self._not_found[name])
-            or failures.has_logged_missing(re.split("[ /]", name)[-1])
+            or (
+                self._created_before[name] == len(self.created)
+                and failures.has_error_about(re.split("[ /]", name)[-1])
+            )
         )
 
     @property
