@@ -37,6 +37,7 @@ from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_json_keys
+from wavetank.model.api.meta import key_of
 from wavetank.report.terminal import replay_command
 from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts import DEFAULT_BUDGET
@@ -231,6 +232,23 @@ def load_retest_plan(trace: Trace, path: Path, old: str | None) -> Any:
     return plan
 
 
+def warn_of_secret_placeholders(trace: Trace) -> None:
+    """Say that a retest may fail only because a trace lacks the values of its Secrets."""
+    from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE
+    from wavetank.programs.operators.request_text import format_names
+
+    names = [
+        f"Secret {key_of(each)}"
+        for each in trace.config.objects
+        if each.kind == "Secret" and set(each.data.values()) - {"", BLANK_SECRET_VALUE}
+    ]
+    if names:
+        warn(
+            f"a trace has placeholders for the values of {format_names(names)}; if the operator "
+            "needs the real ones, hunt again instead"
+        )
+
+
 def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
     """With ``--show-fault-free``, print the whole timeline of the first fault-free run."""
     if options.show_fault_free and result.fault_free is not None:
@@ -397,6 +415,7 @@ def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = N
         )
     if rerun.broken:
         print_violation(rerun.broken, rerun.evidence)
+        warn_of_secret_placeholders(trace)
         if is_quiet():
             print_result(f"{path}: {rerun.broken} is violated")
         return 1

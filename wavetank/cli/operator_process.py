@@ -21,6 +21,7 @@ from wavetank.cli.operator import (
     print_violation,
     result_to_json,
     selected_invariants,
+    warn_of_secret_placeholders,
     with_mock_arguments,
     with_old_operator_argument,
 )
@@ -282,6 +283,7 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
     if outcome is not None:
         print_timeline(outcome.cluster.story)
         print_violation(name, outcome.cluster.evidence(name))
+        warn_of_secret_placeholders(trace)
         print_result(f"{path}: {name} is violated in {count} runs")
         return 1
     if hunt.skipped_fault:

@@ -9,10 +9,16 @@ from tests.programs.operators.support import (
     MAPS,
     hunt_for,
     run_creation_scenario,
+    story_lines,
     write_fault,
+    write_operator_file,
 )
+from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.programs.operators.hunt import OperatorHunt
+from wavetank.programs.operators.installation import load_operator_cluster
+from wavetank.programs.operators.program import OperatorProgram
 
 SAME_END = "operator_converges_to_fault_free_state"
 VALUE = "correct-horse"
@@ -76,3 +82,44 @@ def test_an_operator_is_issued_no_token(tmp_path):
     cluster = run_creation_scenario(hunt_for(tmp_path, source)).cluster
     assert cluster.session.plane.objects("Website.example.com")[0].status["code"] == 501
     assert list(cluster.refused) == ["use the subresource token"]
+
+
+GIVEN = f"""
+apiVersion: v1
+kind: Secret
+metadata: {{name: given}}
+stringData: {{url: "db://{VALUE}"}}
+data: {{port: {b64encode(b"5432").decode()}}}
+"""
+PARSES_SECRET = """
+from base64 import b64decode
+
+def reconcile(site):
+    data = {k: b64decode(v).decode() for k, v in ask("GET", f"{SECRETS}/given")["data"].items()}
+    is_valid = data["url"].startswith("db://") and data["port"] == "5432"
+"""
+
+
+@pytest.mark.slow
+def test_an_operator_reads_the_values_of_the_manifests_but_no_report_shows_them(tmp_path):
+    (given := tmp_path / "given.yaml").write_text(GIVEN)
+    source = PARSES_SECRET + "    set_status(site, valid=is_valid, url=data['url'])"
+    program = OperatorProgram(str(write_operator_file(tmp_path, source)))
+    hunt = OperatorHunt(program, load_operator_cluster([str(EXAMPLES), str(given)]))
+    story = "\n".join(story_lines(run_creation_scenario(hunt)))
+    assert "status.valid = true" in story and 'status.url = "<secret>"' in story
+
+
+@pytest.mark.slow
+def test_a_retest_says_that_the_trace_lacks_the_values_of_the_manifests(tmp_path, capsys):
+    (given := tmp_path / "given.yaml").write_text(GIVEN)
+    source = PARSES_SECRET + "    ask('POST', MAPS, child(site, 'not a name'))"
+    program, saved = str(write_operator_file(tmp_path, source)), tmp_path / "traces"
+    options = ["--findings", "1", "--save", str(saved)]
+    assert main(["hunt", "--operator", program, str(EXAMPLES), str(given), *options]) == 1
+    (trace,) = saved.glob("*.json")
+    secret = f"db://{VALUE}"
+    assert not any(e in trace.read_text() for e in (VALUE, b64encode(secret.encode()).decode()))
+    capsys.readouterr()
+    assert main(["replay", str(trace), "--operator", program]) == 1
+    assert "placeholders for the values of Secret default/given" in capsys.readouterr().err

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -38,6 +39,7 @@ from wavetank.programs.operators.samples import read_with_samples
 from wavetank.programs.serve.cluster import load_cluster_config
 
 _STORAGE_KINDS = ("StorageClass", "PersistentVolume")
+_BASE64 = re.compile(r"[A-Za-z0-9+/=\r\n]*")
 
 
 def load_operator_cluster(
@@ -49,13 +51,14 @@ def load_operator_cluster(
     *,
     watches_own_namespace: bool = False,
 ) -> KubeConfig:
-    """Load a complete cluster, in which the Secrets that the manager uses keep their values.
+    """Load a complete cluster, in which Secrets keep their values: an operator may parse them.
 
     ``deployment`` chooses the manager: ``NAME[/CONTAINER]`` or ``none``. Raises ``BadInput``.
     With ``skipped``, invalid samples are added to that list instead. ``watches_own_namespace`` says
     that a run has shown this of the manager, whatever its manifests say.
     """
     secrets: dict[str, Secret] = {}
+    certificates: dict[str, Secret] = {}
     own_nodes: list[Any] = []
     own_storage: list[Any] = []
 
@@ -69,15 +72,15 @@ def load_operator_cluster(
             manifests = evolve(
                 manifests, objects=_with_manager_annotations(manifests.objects, deployment)
             )
-        if (manager := find_manager(manifests.objects)) is None:
-            return manifests
-        secrets.update((key_of(each), each) for each in _manager_secrets(manager, manifests))
-        own = manager.namespace if watches_own_namespace else ""
-        if namespace := own or _watched_namespace(manager, manifests.objects):
-            moved = tuple(_move_to_namespace(manifests, namespace))
-            if moved != manifests.objects:
-                tell(f"objects without a namespace go to {namespace}, which the operator watches")
-            return evolve(manifests, objects=moved)
+        if (manager := find_manager(manifests.objects)) is not None:
+            certificates.update((key_of(e), e) for e in _certificate_secrets(manager, manifests))
+            own = manager.namespace if watches_own_namespace else ""
+            if name := own or _watched_namespace(manager, manifests.objects):
+                moved = tuple(_move_to_namespace(manifests, name))
+                if moved != manifests.objects:
+                    tell(f"objects without a namespace go to {name}, which the operator watches")
+                manifests = evolve(manifests, objects=moved)
+        secrets.update((key_of(e), e) for e in manifests.objects if isinstance(e, Secret))
         return manifests
 
     config = load_cluster_config(paths, feature_gates, read)
@@ -85,13 +88,22 @@ def load_operator_cluster(
         config = with_nodes_for_samples(with_node_names_of_samples(config))
         if not own_storage:
             config = with_storage_classes_of_samples(config)
+    secrets = certificates | secrets
     objects = [
-        evolve(each, data=secrets.pop(key_of(each)).data)
+        evolve(each, data=each.data.update(_secret_values(secrets.pop(key_of(each)))))
         if isinstance(each, Secret) and key_of(each) in secrets
         else each
         for each in config.objects
     ]
-    return evolve(config, objects=(*objects, *secrets.values()))
+    missing = (each for key, each in certificates.items() if secrets.get(key) is each)
+    return evolve(config, objects=(*objects, *missing))
+
+
+def _secret_values(secret: Secret) -> dict[str, str]:
+    """Return a Secret's values in base64, except those that are not valid, such as SOPS's."""
+    texts = secret.rest.get("stringData") or {}
+    values = {key: text for key, text in secret.data.items() if _BASE64.fullmatch(text)}
+    return values | {key: b64encode(text.encode()).decode() for key, text in texts.items()}
 
 
 def _describe_samples_without_crd(manifests: Manifests) -> Iterator[str]:
@@ -148,15 +160,9 @@ def _with_manager_annotations(objects: Sequence[Any], choice: str) -> tuple[Any,
     return tuple(map(annotated, objects))
 
 
-def _manager_secrets(manager: ManagerWorkload, manifests: Manifests) -> Iterator[Secret]:
-    """Yield the Secrets that the manager's pod names, with placeholders for cert-manager's."""
+def _certificate_secrets(manager: ManagerWorkload, manifests: Manifests) -> Iterator[Secret]:
+    """Yield a placeholder for each Secret of cert-manager that the manager's pod names."""
     names = set(_nested_strings(manager.template["spec"]))
-    for secret in manifests.of_kind(Secret.kind):
-        if secret.metadata.namespace == manager.namespace and secret.metadata.name in names:
-            names.remove(secret.metadata.name)
-            texts = secret.rest.get("stringData") or {}
-            encoded = {key: b64encode(text.encode()).decode() for key, text in texts.items()}
-            yield evolve(secret, data=FrozenMap({**secret.data, **encoded}))
     for each in manifests.resources:
         if each.qualified_kind == "Certificate.cert-manager.io":
             name = each.get("spec.secretName", "")

@@ -158,7 +158,8 @@ class RunRecords:
                 is_effect = not is_kopf_bookkeeping(
                     [c for c in changes if c[0] != "metadata.finalizers"]
                 )
-                description = describe_changes(event.kind, changes)
+                shown = [(path, old, self.conceal(new)) for path, old, new in changes]
+                description = describe_changes(event.kind, shown)
                 is_status = all(
                     p.startswith("status.") and not is_kopf_state_field(p) for p, *_ in changes
                 )
