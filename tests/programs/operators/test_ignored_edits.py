@@ -16,14 +16,13 @@ from tests.programs.operators.support import (
 )
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.known_findings import KnownFindings
-from wavetank.invariants.served.final_state import (
+from wavetank.invariants.served.final_state import CLAIM_SIZE, DETAILS
+from wavetank.invariants.served.fresh_start import fresh_start_expectation, unexempted_expectation
+from wavetank.invariants.served.state_comparison import (
     ANY_VALUE,
-    CLAIM_SIZE,
-    DETAILS,
     describe_final_differences,
     redact_secrets,
 )
-from wavetank.invariants.served.fresh_start import fresh_start_expectation, unexempted_expectation
 from wavetank.model.api.object_codec import decode_object
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
@@ -221,7 +220,9 @@ def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path)
     assert reasons.keys().isdisjoint(("spec.size", "spec.timeout", "spec.podAnnotations"))
     assert (reasons["spec.region"], reasons["spec.comment"]) == (IMMUTABLE, NO_EFFECT)
     assert reasons["spec.paused"].startswith("the operator stops reconciling")
-    assert not result.undecided_edits
+    assert [each.id.rpartition("Site/")[2] for each in result.undecided_edits] == [
+        "edit:spec.paused/paused"
+    ]
     assert reasons["spec.resources.limits"] == NOT_REACHED
     assert f"  spec.region of Site default/home: {IMMUTABLE}" in result.coverage.lines()
     assert_documented("\n".join(result.coverage.lines()))

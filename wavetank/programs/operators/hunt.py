@@ -22,8 +22,8 @@ from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT
-from wavetank.programs.operators.field_coverage import untested_fields
+from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT, UP_TO_DATE_INVARIANT
+from wavetank.programs.operators.field_coverage import assumed_fields, untested_fields
 from wavetank.programs.operators.findings import (
     FINAL_STATE_INVARIANT,
     FindingLedger,
@@ -123,7 +123,7 @@ class OperatorHunt:
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])
         self.oracle = self.oracle_type(
-            lambda plan, each: self.run(plan, plan.faults, each), self.config
+            lambda plan, each: self.run(plan, plan.faults, each), self.config, self._run_longer
         )
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
@@ -258,8 +258,9 @@ class OperatorHunt:
             for pod in OperatorHuntCoverage.of(self._first.cluster).pending_pods[:1]:
                 self.notes[f"still pending without faults: {pod}"] = None
         explained = self.ledger.rejected_runs if self.ledger else ()
+        is_selected = self.invariants is None or UP_TO_DATE_INVARIANT in self.invariants
         edits = undecided_edits(
-            self.oracle, [e for e in self._order.operations if e not in explained]
+            self.oracle, [e for e in self._order.operations if is_selected and e not in explained]
         )
         open_edits = tuple(self.ledger.settle_edits(edits) if self.ledger else edits.values())
         # No budget helps an operator that cannot reach its application even in the first run.
@@ -391,7 +392,7 @@ class OperatorHunt:
         tested = (each for each in faults if untested.keys().isdisjoint(each))
         return evolve(
             OperatorHuntCoverage.of(self._first.cluster) if self._first else OperatorHuntCoverage(),
-            scenarios=sum(untested.keys().isdisjoint(s.operations) for s in self._order.scenarios),
+            scenarios=sum(map(self.screening.may_run, self._order.operations)),
             scenarios_tried=sum(1 for _ in tested),
             single_faults=sum(map(len, faults.values())),
             single_faults_tried=self._single_faults,
@@ -401,40 +402,40 @@ class OperatorHunt:
             untested_fields=tuple(
                 untested_fields(self.full, self.user, self.oracle, self._order.operations, untested)
             ),
+            assumed_fields=assumed_fields(self.oracle, self._order.operations),
         )
 
     def run_patiently(self, plan: OperatorPlan) -> OperatorRun | None:
         """Run and judge a plan with time for a resync. Return None if either is impossible."""
-        if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
+        outcome = self._run_longer(plan)
+        if outcome is None or not self.oracle.judge(plan, outcome):
             return None
-        outcome = self._run_longer(runner, plan)
-        cluster = outcome.cluster
-        if not self.oracle.judge(plan, outcome):
-            return None
-        if FINAL_STATE_INVARIANT in cluster.broken:
-            differences = set(cluster.evidence(FINAL_STATE_INVARIANT))
-            if differences <= self._later_changes(runner, plan):
-                cluster.keep_findings({*cluster.broken} - {FINAL_STATE_INVARIANT})
+        cluster, name = outcome.cluster, FINAL_STATE_INVARIANT
+        if name in cluster.broken and set(cluster.evidence(name)) <= self._later_changes(plan):
+            cluster.keep_findings({*cluster.broken} - {name})
         return outcome
 
-    def _run_longer(self, runner: OperatorRunner, plan: OperatorPlan) -> OperatorRun:
+    def _run_longer(self, plan: OperatorPlan) -> OperatorRun | None:
+        if (runner := self.runner.with_patience(RESYNC_GRACE_S)) is None:
+            return None
         outcome = self._run_in_time(runner, self.config, plan, plan.faults)
         self.runs += 1
         self.steps += len(outcome.cluster.session.run.actions)
         return outcome
 
-    def _later_changes(self, runner: OperatorRunner, plan: OperatorPlan) -> set[str]:
+    def _later_changes(self, plan: OperatorPlan) -> set[str]:
         """Return how a longer fault-free run differs from the usual one, as evidence says it.
 
         A fault delays the end of a run. What then happens on a schedule is not its effect.
         """
         if plan.operations not in self._changes_with_time:
-            outcome = self._run_longer(runner, evolve(plan, faults=()))
-            cluster, name = outcome.cluster, FINAL_STATE_INVARIANT
-            cluster.judge("" if cluster.is_cut_short else self.oracle.expectation(plan, outcome))
-            changes = cluster.evidence(name) if name in cluster.broken else ()
-            self._changes_with_time[plan.operations] = set(changes)
-            cluster.selected = ()  # those are no violation
+            changes, name = set[str](), FINAL_STATE_INVARIANT
+            outcome = self._run_longer(evolve(plan, faults=()))
+            if outcome is not None and not (cluster := outcome.cluster).is_cut_short:
+                cluster.judge(self.oracle.expectation(plan, outcome))
+                changes.update(cluster.evidence(name) if name in cluster.broken else ())
+                cluster.selected = ()  # those are no violation
+            self._changes_with_time[plan.operations] = changes
         return self._changes_with_time[plan.operations]
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:

@@ -10,22 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from fnmatch import fnmatchcase
-from itertools import dropwhile, islice
+from itertools import dropwhile, islice, product
 from typing import Any
 
 from attrs import define, evolve, field
 
 from wavetank.invariants.own.exemptions import references_deleted_object
-from wavetank.invariants.served.final_state import (
-    OPTIONAL_VALUE,
-    StateEntries,
-    describe_final_differences,
-    object_name,
-    redact_secrets,
-    widen_expectation,
-    widen_status_expectation,
-    without_details,
-)
+from wavetank.invariants.served.final_state import StateEntries, object_name, without_details
 from wavetank.invariants.served.fresh_start import (
     fresh_start_expectation,
     kind_of_entry,
@@ -34,12 +25,25 @@ from wavetank.invariants.served.fresh_start import (
     without_status,
 )
 from wavetank.invariants.served.operators import VOLUME_KINDS
+from wavetank.invariants.served.pod_configuration import POD_CONFIGURATION_ENTRY
+from wavetank.invariants.served.state_comparison import (
+    OPTIONAL_VALUE,
+    describe_final_differences,
+    redact_secrets,
+    widen_expectation,
+    widen_status_expectation,
+)
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.programs.operators.cluster import REJECTED_REQUEST_INVARIANT, OperatorCluster
+from wavetank.programs.operators.cluster import (
+    REJECTED_REQUEST_INVARIANT,
+    OperatorCluster,
+)
 from wavetank.programs.operators.edit_effects import (
     IgnoredEdits,
+    edited_resources,
+    has_lasting_workload,
     ignored_edits,
     is_finished_task,
     requested_values,
@@ -47,6 +51,7 @@ from wavetank.programs.operators.edit_effects import (
 )
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import WAIT_METHOD
+from wavetank.programs.operators.partial_edits import PartialEdit
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
 from wavetank.programs.operators.simulation import OPERATION_INTERVAL_S
@@ -79,27 +84,40 @@ PlanRunner = Callable[[OperatorPlan, Any], OperatorRun]
 class _ReferenceRun:
     """A fault-free run, the expectation so far, and the remaining steps that widen it.
 
-    - ``controls``: the runs that show whether an edit is refused or pauses, by their operations.
+    - ``controls``: the runs that show whether an edit is refused or pauses, by their plans.
     - ``unapplied``: the operator's response, if it has neither applied nor ignored the edits.
+    - ``partial``: what does not follow the last edit, if the operator has applied the rest.
+    - ``assumptions``: what a pass assumes about such parts.
     """
 
     outcome: OperatorRun
     expected: StateEntries
     wider: Iterator[StateEntries]
-    controls: dict[tuple[UserOperation, ...], OperatorCluster] = field(factory=dict)
+    controls: dict[OperatorPlan, OperatorCluster] = field(factory=dict)
     unapplied: UnappliedEdit | None = None
+    partial: tuple[UnappliedEdit, ...] = ()
+    assumptions: tuple[str, ...] = ()
 
 
 class FinalStateOracle:
-    """Judges the runs of one operator in the cluster ``config``. ``first`` is its first run."""
+    """Judges the runs of one operator in the cluster ``config``. ``first`` is its first run.
 
-    def __init__(self, run: PlanRunner, config: Any) -> None:
-        self._run, self._config = run, config
+    ``run_patiently`` runs a plan with time for a resync, or returns None if that is impossible.
+    """
+
+    def __init__(
+        self,
+        run: PlanRunner,
+        config: Any,
+        run_patiently: Callable[[OperatorPlan], OperatorRun | None] = lambda plan: None,
+    ) -> None:
+        self._run, self._config, self._run_patiently = run, config, run_patiently
         # One more object shifts all later UIDs and resourceVersions.
         padding = ConfigMap(ObjectMeta("wavetank-padding", "kube-system"))
         self._shifted = evolve(config, objects=(*config.objects, padding))
         self._references: dict[tuple[UserOperation, ...], _ReferenceRun] = {}
         self._ignored: dict[tuple[UserOperation, ...], IgnoredEdits] = {}
+        self._lasting: set[UnappliedEdit] = set()
         self.first: OperatorRun | None = None
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
@@ -153,7 +171,11 @@ class FinalStateOracle:
         return [
             f"{object_name(each)} ends with {', '.join(statements)}"
             for each in custom_resources_in(outcome.cluster.session.plane)
-            if (statements := unhealthy_status_signals(each))
+            if (
+                statements := unhealthy_status_signals(
+                    each, may_finish=not has_lasting_workload(each, outcome.cluster)
+                )
+            )
         ]
 
     def judge(self, plan: OperatorPlan, outcome: OperatorRun) -> bool:
@@ -211,27 +233,66 @@ class FinalStateOracle:
         )
         found = cluster.final_state({name for name, _ in reference.expected}, is_detailed=True)
         cluster.is_compared = True
+        is_partial = not complaints and self._ends_with_accepted_edit(plan)
         while True:
             expected = reference.expected
             if complaints:  # it may have stopped halfway
                 absent = (n for n, _ in found if not any(fnmatchcase(n, e) for e, _ in expected))
                 expected = [*without_status(expected), *([n, OPTIONAL_VALUE] for n in absent)]
             required = self._required(plan, expected, found)
-            if not any(describe_final_differences(required, found)):
-                cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
-                return ""
-            if (wider := next(reference.wider, None)) is None:
+            rest = self._partial_edit(plan, cluster) if is_partial else None
+            missed = rest.pods.missed_values if rest else []
+            is_met = not (missed or any(describe_final_differences(required, found)))
+            is_settled = is_met and self._lasting.issuperset(rest.doubts if rest else ())
+            if is_settled or (wider := next(reference.wider, None)) is None:
                 break
             reference.expected = wider
+        if is_met:
+            cluster.why_uncompared = "".join(map(_FRESH_START.format, complaints[:1]))
+            if rest:
+                self._note_partial_edit(plan, rest)
+            return ""
         if unapplied := self._edited_run(plan, outcome).response():
             self._references[plan.operations].unapplied = unapplied
             cluster.why_uncompared = unapplied.description
             return ""
         starts = [*map(self._expected, (*self._earlier_plans(plan), fresh))]
         ignored = ignored_edits(edits, starts, required, found, cluster)
+        if missed:
+            required = [*required, [POD_CONFIGURATION_ENTRY, missed]]
+            kinds = [each.custom_kind for each in edited_resources(edits[-1:], cluster)]
+            for each in product(kinds, edits[-1].edited_fields):
+                ignored[each] = tuple(sorted({*ignored.get(each, ()), "Pod"}))
         cluster.ignored_fields = tuple(ignored)
         self._ignored.setdefault(plan.operations, {}).update(ignored)
         return to_canonical_json(redact_secrets(required, found))
+
+    def _partial_edit(self, plan: OperatorPlan, cluster: OperatorCluster) -> PartialEdit:
+        *_, before = self._earlier_plans(plan)
+        fresh = self._references[self.fresh_plan(plan).operations]
+        autoscalers = fresh.outcome.cluster.session.plane.stored_objects("HorizontalPodAutoscaler")
+        return PartialEdit(
+            cluster,
+            requested_values(self._accepted_edits(plan)[-1:]),
+            self.fault_free(before).cluster,
+            fresh.outcome.cluster,
+            without_autoscaled_replicas(fresh.expected, autoscalers),
+            lambda: self._control(evolve(before, seed=plan.seed + 1), *before.operations),
+        )
+
+    def _note_partial_edit(self, plan: OperatorPlan, rest: PartialEdit) -> None:
+        """Record what does not follow an edit, unless a resync brings it up to date."""
+        reference, doubts = self._references[plan.operations], rest.doubts
+        if not self._lasting.issuperset(doubts) and (later := self._run_patiently(plan)):
+            lasting = {each.kind for each in self._partial_edit(plan, later.cluster).doubts}
+            doubts = tuple(each for each in doubts if each.kind in lasting)
+        self._lasting.update(doubts)  # so that other edits need no runs to confirm them
+        reference.partial, reference.assumptions = doubts, tuple(rest.assumptions())
+
+    def assumptions(self, operations: tuple[UserOperation, ...]) -> tuple[str, ...]:
+        """Return what a pass assumes about the last of these edits. Nothing is run."""
+        reference = self._references.get(operations)
+        return reference.assumptions if reference else ()
 
     def _required(
         self, plan: OperatorPlan, expected: StateEntries, found: StateEntries
@@ -284,10 +345,12 @@ class FinalStateOracle:
         reference = self._references.get(operations)
         return reference.unapplied if reference else None
 
-    def undecided_edit(self, operations: tuple[UserOperation, ...]) -> UnappliedEdit | None:
-        """Return that response if it may or may not be a bug."""
-        unapplied = self.unapplied_edit(operations)
-        return unapplied if unapplied and not unapplied.is_declared else None
+    def undecided_edits(self, operations: tuple[UserOperation, ...]) -> tuple[UnappliedEdit, ...]:
+        """Return that response, or the parts that do not follow an edit, if they may be bugs."""
+        if (reference := self._references.get(operations)) is None:
+            return ()
+        responses = (reference.unapplied,) if reference.unapplied else reference.partial
+        return tuple(each for each in responses if not each.is_declared)
 
     def _edited_run(self, plan: OperatorPlan, outcome: OperatorRun) -> EditedRun:
         fresh = self.fresh_plan(plan)
@@ -303,11 +366,13 @@ class FinalStateOracle:
         )
 
     def _control(self, plan: OperatorPlan, *operations: UserOperation) -> OperatorCluster:
-        controls = self._references[plan.operations].controls
-        if operations not in controls:
-            outcome = self._run(OperatorPlan(plan.seed, operations), self._config)
-            controls[operations] = outcome.cluster
-        return controls[operations]
+        controls, control = (
+            self._references[plan.operations].controls,
+            OperatorPlan(plan.seed, operations),
+        )
+        if control not in controls:
+            controls[control] = self._run(control, self._config).cluster
+        return controls[control]
 
     def stale_kinds(self, plan: OperatorPlan, kind: str, path: str) -> tuple[str, ...]:
         """Return the kinds of the objects that ignore the plan's edit of a resource's field."""
@@ -332,6 +397,10 @@ class FinalStateOracle:
     def _accepted_edits(self, plan: OperatorPlan) -> list[UserOperation]:
         rejected = self.fault_free(plan).cluster.rejected
         return [e for e in plan.operations if e.method == "PATCH" and e not in rejected]
+
+    def _ends_with_accepted_edit(self, plan: OperatorPlan) -> bool:
+        last = [each for each in plan.operations if each.method == "PATCH"][-1:]
+        return _ends_with_edits(plan) and last == self._accepted_edits(plan)[-1:]
 
     def _earlier_plans(self, plan: OperatorPlan) -> Iterator[OperatorPlan]:
         """Yield the fresh start of each spec that an edit has replaced."""

@@ -12,6 +12,7 @@ from itertools import chain, count, islice
 
 from wavetank.core.support.round_robin import interleave
 from wavetank.programs.operators.cluster import OperatorCluster
+from wavetank.programs.operators.follow_up_edits import FollowUpEdits
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
@@ -41,6 +42,8 @@ from wavetank.programs.serve.faults import faults_for_absent_components
 PlanWithFaults = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
 """A plan, and the faults to inject (None: random ones)."""
 
+MAX_EARLY_FOLLOW_UPS = 12
+"""Number of second edits that run before most faults."""
 MAX_SKIPPED_PLANS = 20
 """Number of useless random plans in a row after which no more are drawn."""
 
@@ -95,6 +98,7 @@ class SearchOrder:
         self._has_upgrade = has_upgrade
         self._is_out_of_time: Callable[[], bool] = lambda: False
         self._tried: set[PlanWithFaults] = set()
+        self._without_faults: set[Operations] = set()
         self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
 
@@ -110,8 +114,7 @@ class SearchOrder:
 
     def omissions(self) -> Iterator[str]:
         """Yield what a pass needs, and :meth:`attempts` has yet to reach."""
-        untested = self._screening.untested.keys()
-        usable = [each for each in self.operations if untested.isdisjoint(each)]
+        usable = [*filter(self._screening.may_run, self.operations)]
         needed = dict.fromkeys(
             _required_operation_category(step) for each in usable for step in each
         )
@@ -172,6 +175,7 @@ class SearchOrder:
         early = chain(
             (run for each in edits for run in self._fault_free(seed, each)),
             self._substitutes(seed, [*main, *edits]),
+            islice(self._follow_ups(seed), MAX_EARLY_FOLLOW_UPS),
         )
         yield from interleave((early, self._untried(self._new_crashes(seed, main))))
         later = interleave(self._with_faults(seed, each) for each in main)
@@ -179,7 +183,12 @@ class SearchOrder:
         rest = chain(
             (run for each in others for run in self._fault_free(seed, each)),
             self._substitutes(seed, others),
-            interleave(self._with_faults(seed, each) for each in minor),
+            interleave(
+                (
+                    self._follow_ups(seed),
+                    interleave(self._with_faults(seed, each) for each in minor),
+                )
+            ),
         )
         yield from interleave((later, faults, rest, later, self._random(seed)))
 
@@ -215,7 +224,7 @@ class SearchOrder:
         if cluster.leases and UPGRADE_OPERATION not in plan.operations:
             failover = InjectedFault(USER_CATEGORY, "", len(plan.operations), FAILOVER.what)
             faults.insert(INITIAL_FAULTS_PER_CREATE, failover)
-        faults = [] if cluster.is_wrong else faults
+        faults = [] if cluster.is_wrong or plan.operations in self._without_faults else faults
         without = {*self._without, *faults_for_absent_components(cluster.session.plane)}
         self.single_faults[plan.operations] = [f for f in faults if f.what not in without]
 
@@ -248,6 +257,19 @@ class SearchOrder:
                 self.scenarios.append(other)
                 pending.append(other)
                 yield from self._fault_free(seed, other)
+
+    def _follow_ups(self, seed: int) -> Iterator[PlanWithFaults]:
+        """Yield second edits, without faults, after the single edits that have run so far."""
+        if not isinstance(self._user, GeneratedUser):
+            return
+        follow_ups = FollowUpEdits(self._user, self._oracle, seed)
+        singles = [each for each in self.scenarios if each.base == self.scenarios[0].operations]
+        same_field = (each for one in singles for each in follow_ups.of_same_field(one))
+        for scenario in interleave((same_field, follow_ups.of_other_fields(singles))):
+            if scenario.operations not in self.operations:
+                self.scenarios.append(scenario)
+                self._without_faults.add(scenario.operations)
+            yield from self._fault_free(seed, scenario)
 
     def _urgent(self, plan: OperatorPlan) -> list[InjectedFault]:
         faults = self.single_faults.get(plan.operations, [])[:2]
