@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 import shlex
 from collections.abc import Sequence
 from functools import partial
@@ -11,7 +12,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from attrs import asdict
+from attrs import asdict, evolve
 
 from wavetank.cli.operator_findings import FindingReport, print_ids
 from wavetank.cli.operator_manifests import (
@@ -36,6 +37,7 @@ from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_json_keys
+from wavetank.model.api.meta import key_of
 from wavetank.report.terminal import replay_command
 from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts import DEFAULT_BUDGET
@@ -230,6 +232,23 @@ def load_retest_plan(trace: Trace, path: Path, old: str | None) -> Any:
     return plan
 
 
+def warn_of_secret_placeholders(trace: Trace) -> None:
+    """Say that a retest may fail only because a trace lacks the values of its Secrets."""
+    from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE
+    from wavetank.programs.operators.request_text import format_names
+
+    names = [
+        f"Secret {key_of(each)}"
+        for each in trace.config.objects
+        if each.kind == "Secret" and set(each.data.values()) - {"", BLANK_SECRET_VALUE}
+    ]
+    if names:
+        warn(
+            f"a trace has placeholders for the values of {format_names(names)}; if the operator "
+            "needs the real ones, hunt again instead"
+        )
+
+
 def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
     """With ``--show-fault-free``, print the whole timeline of the first fault-free run."""
     if options.show_fault_free and result.fault_free is not None:
@@ -250,7 +269,10 @@ def print_coverage_gaps(result: Any) -> None:
         print_line(note)
     if result.found:
         return
-    for line in result.coverage.lines() if result.fault_free else ():
+    coverage = result.coverage
+    if result.unanswered and result.fault_free and result.fault_free.cluster.is_blocked:
+        coverage = evolve(coverage, untested_fields=())  # they would bury the one cause
+    for line in coverage.lines() if result.fault_free else ():
         print_line(line)
     for doubt in result.doubts:
         print_line(doubt, style="bold")
@@ -307,8 +329,14 @@ def _without_kopf_internal_writes(timeline: Sequence[tuple[float, str]]) -> list
 
 
 def _collapse_retry_loops(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
-    """Replace the repetitions of a retry loop by their count."""
-    texts, start = [text for _, text in timeline], 0
+    """Replace the repetitions of a retry loop by their count. A logged error may count them."""
+    texts = [
+        re.sub(r"(?<=#)\d+|(?<=attempt )\d+|(?<=retry )\d+", "", text, flags=re.IGNORECASE)
+        if text.startswith("the operator logs")
+        else text
+        for _, text in timeline
+    ]
+    start = 0
     kept: list[tuple[float, str]] = []
     while start < len(texts):
         for length in range(1, MAX_RETRY_LOOP_LINES + 1):
@@ -387,6 +415,7 @@ def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = N
         )
     if rerun.broken:
         print_violation(rerun.broken, rerun.evidence)
+        warn_of_secret_placeholders(trace)
         if is_quiet():
             print_result(f"{path}: {rerun.broken} is violated")
         return 1

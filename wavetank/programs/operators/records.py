@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -108,6 +109,7 @@ class RunRecords:
         self.notes: list[str] = []
         self._ended: float | None = None
         self._not_found: dict[str, float] = {}
+        self._created_before: dict[str, int] = {}
         self._needs: dict[str, str] = {}
         self._existed: set[str] = set()
         self._updated: dict[str, float] = {}
@@ -166,7 +168,8 @@ class RunRecords:
                 is_effect = not is_kopf_bookkeeping(
                     [c for c in changes if c[0] != "metadata.finalizers"]
                 )
-                description = describe_changes(event.kind, changes)
+                shown = [(path, old, self.conceal(new)) for path, old, new in changes]
+                description = describe_changes(event.kind, shown)
                 is_status = all(
                     p.startswith("status.") and not is_kopf_state_field(p) for p, *_ in changes
                 )
@@ -276,7 +279,11 @@ class RunRecords:
 
     @property
     def awaited(self) -> tuple[str, ...]:
-        """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
+        """Those of ``never_found`` that the operator was retrying, to no effect, at the end.
+
+        Its retries need not request an object again if it has logged an error about it, and has
+        created nothing since.
+        """
         failures = self.failures
         stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
         if names := [
@@ -289,7 +296,15 @@ class RunRecords:
             self.last_effect is not None and self._is_recent(self.last_effect)
         ):
             return ()
-        return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
+        return tuple(
+            name
+            for name in self.never_found
+            if self._is_recent(self._not_found[name])
+            or (
+                self._created_before[name] == len(self.created)
+                and failures.has_error_about(re.split("[ /]", name)[-1])
+            )
+        )
 
     @property
     def has_rejections(self) -> bool:
