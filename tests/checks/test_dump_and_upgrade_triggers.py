@@ -16,13 +16,12 @@ from tests.checks.small_inputs import (
     workload,
 )
 from tests.checks.test_refined_triggers import MAX_CPU, failing, validated_by
-from tests.checks.test_triggers import EXITS, HANGS, LEAKS, WEB, A, pytestmark, sized, triggers_of
+from tests.checks.test_triggers import WEB, A, sized, triggers_of
 from tests.checks.test_triggers import check as check
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
 
-HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
 
 FAILING = "containers-failing"
 

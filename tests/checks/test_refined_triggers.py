@@ -21,9 +21,6 @@ from tests.checks.small_inputs import (
     workload,
 )
 from tests.checks.test_triggers import (
-    EXITS,
-    HANGS,
-    LEAKS,
     QUOTAS,
     RECREATED,
     SCALER,
@@ -32,7 +29,6 @@ from tests.checks.test_triggers import (
     A,
     B,
     policy,
-    pytestmark,
     quota,
     sized,
     triggers_of,
@@ -49,8 +45,6 @@ from wavetank.invariants.operations import diagnosis
 from wavetank.invariants.statements import FailureReason, attach_facts
 
 pytestmark = pytest.mark.slow
-
-HANGS, EXITS, LEAKS = "hangs_after=60", "ends_after=5", "memory=10Mi leaks=100Ki"
 
 
 def limit_range(kind="Container", **bounds):
