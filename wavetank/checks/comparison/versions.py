@@ -119,6 +119,7 @@ class RepositoryVersions:
         )
         renderer.is_wanted = lambda key: key not in self._deferred
         self._update_pairs(self._read(self._tree) if self._replaced else self.old)
+        self._render_keys({key for each in self.pairs for key in self._redeployed_keys(each)})
         is_deleting = any(each.removed for each in self.pairs)
         is_limited = bool(renderer.limiting & self._deferred)
         # The environments in which an unchanged chart can affect the result.
@@ -140,7 +141,27 @@ class RepositoryVersions:
     def render(self, environments: Iterable[Environment]) -> bool:
         """Render the deferred charts of these environments. Return whether there were any."""
         unread = Repository(tuple(environments)).unread
-        if keys := {each.fix for each in unread if self.is_deferred(each)}:
+        return self._render_keys({each.fix for each in unread if self.is_deferred(each)})
+
+    def _redeployed_keys(self, pair: EnvironmentPair) -> set[str]:
+        """Return the deferred charts whose release differs between the two versions.
+
+        Helm's input is not all of a release: a post-renderer edits the output, and two clusters can
+        exchange their values.
+        """
+        old, new = (
+            {
+                (each.fix, release.name, release.owner and release.owner.text)
+                for release in side.releases
+                for each in release.unread
+                if self.is_deferred(each)
+            }
+            for side in (pair.old, pair.new)
+        )
+        return {key for key, _, _ in old ^ new}
+
+    def _render_keys(self, keys: set[str]) -> bool:
+        if keys:
             self._deferred -= keys
             self.new = self._read(None)
             self._update_pairs(self._read(self._tree))
