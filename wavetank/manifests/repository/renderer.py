@@ -29,6 +29,9 @@ _CREDENTIALS = re.compile(
 )
 """A login or token in a URL, and the values of a secretGenerator that kustomize quotes."""
 
+_NETWORK_PROTOCOLS = "https:http:ssh:git"
+"""With ``file``, a repository could have Git read any other on this machine."""
+
 T = TypeVar("T")
 
 
@@ -157,6 +160,7 @@ class Renderer:
         env = {"GOGC": "400", **os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
         for name in ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"):  # set in a Git hook
             env.pop(name, None)
+        env.setdefault("GIT_ALLOW_PROTOCOL", _NETWORK_PROTOCOLS)
         if not self.options.download:
             env["GIT_ALLOW_PROTOCOL"] = "none"
         if not self.options.plugins:
@@ -177,6 +181,9 @@ class Renderer:
             ) from None
         except (OSError, ValueError) as error:
             raise NotRendered(f"{tool} cannot be run: {error}") from None
+        if process.returncode and b"transport 'file' not allowed" in process.stderr:
+            fix = "use the repository's URL on its server"
+            raise NotRendered("it names a local Git repository, which is outside this one", fix)
         if process.returncode:
             failure = NotRendered(f"{tool} failed: {_summarize_stderr(process.stderr, folder)}")
             failure.stderr = process.stderr.decode(errors="replace")
