@@ -45,6 +45,7 @@ _MAX_CRON_JOB_NAME_LENGTH = 52
 """The lowest limit on the length of a name."""
 
 _SERVER_SIDE_MERGE_MARKER = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
+_STRING_FIELD = re.compile(r"\b(env|args|command|data|stringData|labels|annotations)\b")
 _INCOMPLETE_VALUE = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
 
 
@@ -67,6 +68,7 @@ class Release:
     - ``undefined_variables``: those without a default that Flux substitutes, but has no value for.
     - ``restricted_files``: a kustomization, a file that kustomize refuses to load, and the file
       with which the change under review allows that, or "".
+    - ``keeps_variables``: Flux applies it without substituting ``${NAME}``.
     """
 
     name: str
@@ -85,6 +87,7 @@ class Release:
     deployers: tuple[Document, ...] = field(default=(), kw_only=True)
     undefined_variables: tuple[str, ...] = field(default=(), kw_only=True)
     restricted_files: tuple[tuple[str, str, str], ...] = field(default=(), kw_only=True)
+    keeps_variables: bool = field(default=False, kw_only=True)
 
     @cached_property
     def digest(self) -> str:
@@ -110,6 +113,9 @@ class Release:
             ]
         else:
             values = [str(value)]
+        if self.keeps_variables and any("${" in each for each in values):
+            fix = f"Flux substitutes nothing, since {self.name} has no variables in its postBuild"
+            return evolve(invalid, obstacle=UnreadReason.FAILED, fix=fix)
         if any(map(PLACEHOLDER.search, (*values, *placeholder_keys, invalid.title))):
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
@@ -119,6 +125,10 @@ class Release:
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=VALUES_FIX_HINT)
         if self.may_be_partial:
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=PARTIAL_MANIFEST_FIX_HINT)
+        is_unquoted = isinstance(value, int | float) and _STRING_FIELD.search(location.path)
+        if is_unquoted and self.owner and self.owner.get("spec.postBuild", {}):
+            hint = 'kustomize drops the quotes of "${NAME}", so put them into the variable\'s value'
+            return evolve(invalid, message=f"{invalid.message} ({hint})")
         return invalid
 
     def as_partial(self) -> Release:

@@ -8,9 +8,12 @@ from collections.abc import Callable, Iterator
 from hashlib import sha256
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
-from wavetank.manifests.located_yaml import parse_documents
+from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
+from wavetank.manifests.repository.build_settings import BuildSetting, find_build_settings
 from wavetank.manifests.repository.flux_fields import MAX_RELEASE_NAME_LENGTH
 from wavetank.manifests.repository.flux_values import merge_release_values
 from wavetank.manifests.repository.helm import pull_chart, render_chart, to_yaml_bytes
@@ -21,7 +24,7 @@ from wavetank.manifests.repository.kustomize import (
     flux_kustomization_fields,
     patch_documents,
 )
-from wavetank.manifests.repository.plain_files import read_file
+from wavetank.manifests.repository.plain_files import parse_text, read_file, split_yaml_documents
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.source_ignore import SourceIgnore
 from wavetank.manifests.repository.sources import (
@@ -37,7 +40,9 @@ from wavetank.manifests.repository.substitution import (
     substitute_variables,
 )
 from wavetank.manifests.repository.workspace import ReleaseDraft, merge_values
-from wavetank.manifests.unread import UnreadInput
+from wavetank.manifests.unread import UnreadInput, UnreadReason
+
+REFERENCE_MISSING_ID = "flux-reference-missing"
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
 _SUBSTITUTE_DISABLED_MARKER = re.compile(
@@ -69,10 +74,16 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
         is_dir = draft.space.tree.is_dir
         edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
     ref = owner.part("spec.sourceRef")
-    ignore = SourceIgnore(draft, root, _spec_ignore(ref, owner.namespace, known))
+    ignore = _source_ignore(draft, root, ref, owner.namespace, known)
+    if ref.get("kind") == "GitRepository" and ignore.ignores_directory(folder):
+        raise _not_in_artifact_error(draft, folder, ignore)
+    if ref.get("kind") == "GitRepository" and ignore.is_linked(folder):
+        raise _link_error(draft.space.shown(folder))
     if not find_kustomization_file(draft.space, folder):
         # An ArtifactGenerator has its own exclusions, so any file may be absent from its artifact.
         paths = _scan_manifest_paths(draft, folder, ignore, ref.get("kind") != "ExternalArtifact")
+        if ref.get("kind") == "GitRepository":
+            paths = _without_links(draft, paths, ignore)
         edits["resources"] = [f"./{os.path.relpath(each, folder)}" for each in paths]
     build = KustomizeBuild(draft, folder, edits)
     if ref.get("kind") == "GitRepository":
@@ -80,29 +91,101 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
             _require_in_artifact(draft, sorted(build.files), ignore)
         draft.inputs += build.links
         for link in build.links:
-            reason = f"{link} needs a symbolic link, which Flux leaves out of the source's artifact"
-            draft.skip(NotRendered(reason, "refer to the link's target instead"))
+            draft.skip(_link_error(link))
     draft.add(_with_common_metadata(each, owner) for each in build.run(rewrite))
+    _require_decryption(draft, owner, build)
+    _report_own_variable_sources(draft, owner, known)
+    if rewrite is None and "${" in build.output:
+        # A parent Kustomization that the user did not ask to check may add postBuild.
+        settings = find_build_settings(draft.space, build.folder)
+        draft.keeps_variables = BuildSetting.POST_BUILD_PATCH not in settings
 
 
-def _spec_ignore(ref: Document, namespace: str, known: KnownObjects) -> str:
-    """Return a source's ``spec.ignore``. A bootstrap's source may be in no rendered release."""
+def _link_error(name: str, obstacle: UnreadReason = UnreadReason.FAILED) -> NotRendered:
+    reason = f"{name} needs a symbolic link, which Flux leaves out of the source's artifact"
+    return NotRendered(reason, "refer to the link's target instead", obstacle)
+
+
+def _without_links(
+    draft: ReleaseDraft, paths: Iterator[str], ignore: SourceIgnore
+) -> Iterator[str]:
+    """Leave out the links in a path without a kustomization. Flux builds the rest."""
+    for path in paths:
+        if ignore.is_linked(path):
+            draft.skip(_link_error(draft.space.shown(path), UnreadReason.EXCLUDED))
+        else:
+            yield path
+
+
+def _require_decryption(draft: ReleaseDraft, owner: Document, build: KustomizeBuild) -> None:
+    """Flux applies nothing if a Secret is still encrypted after the build."""
+    if owner.get("spec.decryption", {}) or "\nsops:" not in build.output:
+        return
+    if BuildSetting.DECRYPTION_PATCH in find_build_settings(draft.space, build.folder):
+        return  # a parent Kustomization that the user did not ask to check may add it
+    for text in (each for each in split_yaml_documents(build.output) if "\nsops:" in each):
+        for each in parse_text(draft.place.file, text).documents:
+            mode = each.get("metadata.annotations", {}).get("kustomize.toolkit.fluxcd.io/decrypt")
+            if each.kind == "Secret" and str(mode).lower() != "disabled":
+                reason = f"Secret {each.name} is encrypted with SOPS, and Flux does not decrypt it"
+                draft.skip(NotRendered(reason, "set spec.decryption in the Kustomization"))
+
+
+def _report_own_variable_sources(draft: ReleaseDraft, owner: Document, known: KnownObjects) -> None:
+    """Warn if a change adds variables to the very Kustomization that needs them to build.
+
+    Those that the base has are in the cluster already, as a bootstrap applies them beforehand.
+    """
+    if (base := draft.space.base) is None:
+        return
+    own = {each.title: each for each in draft.documents}
+    for ref in owner.each("spec.postBuild.substituteFrom"):
+        title = f"{ref.get('kind')} {owner.namespace}/{ref.get('name')}"
+        if title not in own or title in known.objects or ref.get("optional", False):
+            continue
+        files = filter(base.tree.is_file, (own[title].place.file, *base.tree.replaced))
+        name = re.compile(rf"name\W+{re.escape(ref.get('name'))}(?![\w.-])".encode())
+        if not any(name.search(base.tree.read(each)) for each in files):
+            place = evolve(owner.place, line=ref.item.line, path="spec.postBuild.substituteFrom")
+            message = f"Flux needs {title} for the build, but only this Kustomization applies it"
+            fix = "move that object to another Kustomization, or apply it first"
+            draft.warn(ReaderWarning(REFERENCE_MISSING_ID, place, message, fix))
+
+
+def _source_ignore(
+    draft: ReleaseDraft, root: str, ref: Document, namespace: str, known: KnownObjects
+) -> SourceIgnore:
+    """Return what a source leaves out. A bootstrap's source may be in no rendered release."""
     kind, name = ref.get("kind"), ref.get("name")
     found = known.objects.get(f"{kind} {ref.get('namespace') or namespace}/{name}")
-    patterns = {
-        each.get("spec.ignore") for each in ([found] if found else known.written(kind, name))
-    }
-    return str(patterns.pop()) if len(patterns) == 1 else ""
+    sources = [found] if found else known.written(kind, name)
+    patterns = {each.get("spec.ignore") for each in sources}
+    listed = {tuple(map(str, each.get("spec.sparseCheckout", []))) for each in sources}
+    sparse = listed.pop() if len(listed) == 1 else ()
+    tree = draft.space.tree
+    for each in sparse:
+        path = draft.space.within(root, _within_source(each))
+        if not (tree.is_dir(path) or tree.is_file(path)):
+            reason = f"the sparseCheckout of {kind} {name} lists {each}, which does not exist"
+            draft.inputs.append(reason)
+            raise NotRendered(reason, "correct or remove that entry")
+    return SourceIgnore(draft, root, patterns.pop() if len(patterns) == 1 else "", sparse)
 
 
 def _require_in_artifact(draft: ReleaseDraft, paths: list[str], ignore: SourceIgnore) -> None:
     """Raise ``NotRendered`` for a needed file that is not in the source's artifact."""
     for path in paths:
         if draft.space.tree.is_file(path) and ignore.ignores(path):
-            reason = f"Flux leaves {draft.space.shown(path)} out of the source's artifact"
-            fix = "include it with a ! pattern in .sourceignore or the source's spec.ignore"
-            draft.inputs.append(reason)  # the release has changed, although its files have not
-            raise NotRendered(reason, fix)
+            raise _not_in_artifact_error(draft, path, ignore)
+
+
+def _not_in_artifact_error(draft: ReleaseDraft, path: str, ignore: SourceIgnore) -> NotRendered:
+    reason = f"Flux leaves {draft.space.shown(path)} out of the source's artifact"
+    fix = "include it with a ! pattern in .sourceignore or the source's spec.ignore"
+    if not ignore.is_checked_out(path):
+        fix = "add its directory to the source's spec.sparseCheckout"
+    draft.inputs.append(reason)  # the release has changed, although its files have not
+    return NotRendered(reason, fix)
 
 
 def _scan_manifest_paths(
@@ -341,10 +424,14 @@ def _resolve_release_chart(
     if spec.get("ignoreMissingValuesFiles", False):
         paths = list(filter(workspace.tree.is_file, paths))
     if ref.get("kind") == "GitRepository":
-        ignore = SourceIgnore(draft, root, _spec_ignore(ref, namespace, known))
+        ignore = _source_ignore(draft, root, ref, namespace, known)
         _require_in_artifact(draft, [f"{folder}/Chart.yaml", *paths], ignore)
     defaults: dict[str, Any] = {}
     for path in paths:
+        if not workspace.tree.is_file(path):
+            start = "chart" if root == folder else "source"
+            reason = f"its valuesFiles entry {os.path.relpath(path, root)} does not exist"
+            raise NotRendered(reason, f"write the path from the root of the {start}")
         draft.take(path)
         defaults = merge_values(defaults, workspace.settings(path).item.plain())
     return folder, to_yaml_bytes(defaults) if paths else b""

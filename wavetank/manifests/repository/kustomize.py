@@ -20,6 +20,7 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import SourceLocation, parse_documents
+from wavetank.manifests.repository.build_settings import BuildSetting, find_build_settings
 from wavetank.manifests.repository.helm import chart_files, has_remote_schema, to_yaml_bytes
 from wavetank.manifests.repository.left_out_objects import remove_failed_entry
 from wavetank.manifests.repository.load_restrictions import record_outside_file
@@ -40,6 +41,9 @@ _ORIGIN_ANNOTATION = "config.kubernetes.io/origin"
 _ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN_ANNOTATION}: \|\n      path: (.*)\n(?!      )")
 _REMOTE_RESOURCE_URL = re.compile(
     r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])"
+)
+_ABSENT_OBJECT_ERROR = re.compile(
+    r"(?:no (?:resource )?match|nothing selected|var '|\S+ does not match a config).*"
 )
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
@@ -67,17 +71,24 @@ class KustomizeBuild:
 
     ``edits`` are the fields that Flux or Argo CD add to it. With them, the file need not exist.
     ``links`` are the paths that a kustomization lists, and that go through a symbolic link.
+    ``output`` is what kustomize printed, once it has run.
     """
 
     def __init__(
-        self, draft: ReleaseDraft, folder: str, edits: Mapping[str, Any] | None = None
+        self,
+        draft: ReleaseDraft,
+        folder: str,
+        edits: Mapping[str, Any] | None = None,
+        *,
+        is_argo_cd_plugin: bool = False,
     ) -> None:
-        self.draft, self.space = draft, draft.space
+        self.draft, self.space, self._is_argo_cd_plugin = draft, draft.space, is_argo_cd_plugin
         self.options = self.space.renderer.options
         self.folder = self.space.tree.resolve(folder)
         self.files: dict[str, bytes] = {}
         self.left_out: list[NotRendered] = []
         self.links: list[str] = []
+        self.output = ""
         self._errors: list[Exception] = []
         self._flags = {"--load-restrictor=LoadRestrictionsNone"}
         if self.options.plugins:
@@ -136,9 +147,8 @@ class KustomizeBuild:
                 )
                 del data[key]
             elif isinstance(entries, list) and name == "helmcharts":
-                if entries and self.draft.tool == "flux":
-                    reason = f"Flux does not run the helmCharts of {self.space.shown(file)}"
-                    self.draft.skip(NotRendered(reason, "replace them with HelmReleases"))
+                if entries:
+                    self._require_helm_enabled(file)
                 settings = Document.of(data, self.draft.place)
                 home = self.space.within(folder, settings.get("helmGlobals.chartHome") or "charts")
                 data["helmGlobals"] = {"chartHome": os.path.relpath(home, folder)}
@@ -153,12 +163,44 @@ class KustomizeBuild:
                         ),
                     )
                 )
+        self._remove_remote_files(data)
         self._copy_files(folder, data)
         self._left_out_by_folder[folder, is_plugin] = self.left_out[before:]
         # A component edits the objects of the kustomization that uses it.
         if self.left_out[before:] or data.get("kind") == "Component":
             self._incomplete[folder] = data
         self._write_kustomization(folder, data)
+
+    def _require_helm_enabled(self, file: str) -> None:
+        """Flux never runs ``helmCharts``. Argo CD does if its build options allow it."""
+        charts = f"the helmCharts of {self.space.shown(file)}"
+        if self.draft.tool == "flux":
+            fix = "replace them with HelmReleases"
+            self.draft.skip(NotRendered(f"Flux does not run {charts}", fix))
+        elif self.draft.tool == "argocd" and not self._is_argo_cd_plugin:
+            found = find_build_settings(self.space, self.folder)
+            config = found.get(BuildSetting.ARGO_CD_BUILD_OPTIONS) or found.get(
+                BuildSetting.ARGO_CD_CONFIG_MAP
+            )
+            if config and BuildSetting.ARGO_CD_HELM not in found:
+                reason = f"Argo CD does not run {charts}"
+                fix = f"add `--enable-helm` to kustomize.buildOptions in {self.space.shown(config)}"
+                self.draft.inputs.append(reason)
+                self.draft.skip(NotRendered(reason, fix))
+
+    def _remove_remote_files(self, data: dict[str, Any]) -> None:
+        """Leave out each entry, such as a patch, that loads a URL. The rest can still be built."""
+
+        def is_local(key: str, entry: Any) -> bool:
+            urls = list(filter(_REMOTE_RESOURCE_URL.match, _file_references({key: entry})))
+            self.left_out += map(self.space.renderer.remote, urls)
+            return not urls
+
+        for key, value in [] if self.options.download else list(data.items()):
+            if isinstance(value, list):
+                data[key] = [each for each in value if is_local(key, each)]
+            elif not is_local(key, value):
+                del data[key]
 
     def _require_one_file(self, folder: str) -> None:
         """kustomize refuses a directory with several kustomization files. The first is built."""
@@ -314,7 +356,7 @@ class KustomizeBuild:
             folder = self.space.within(chart_home, path)
             if self.space.tree.is_file(f"{folder}/Chart.yaml"):
                 for inner, content in chart_files(self.draft, folder, stubs=None).items():
-                    if self.options.download or not has_remote_schema(inner, content):
+                    if not has_remote_schema(inner, content, download=self.options.download):
                         self.files[os.path.normpath(f"{chart_home}/{name}/{inner}")] = content
                 data = {key: value for key, value in data.items() if "repo" not in key.lower()}
                 break
@@ -336,10 +378,10 @@ class KustomizeBuild:
             self.draft.skip(why)
         for error in self._errors:
             raise error
-        output = self._build()
+        self.output = self._build()
         rewrite = rewrite or (lambda text: substitute_known_variables(text, self.options.variables))
         found = []
-        for text in split_yaml_documents(output):
+        for text in split_yaml_documents(self.output):
             with self.draft.attempt():
                 found += self._parse_cached(rewrite(str(text)))
         return found
@@ -348,7 +390,7 @@ class KustomizeBuild:
         """Run kustomize, again without each entry that needs an object which was left out."""
         while True:
             try:
-                return run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
+                return self._run_tool()
             except NotRendered as why:
                 for path in map(os.path.normpath, self._values_files):
                     if path in self.files:  # Helm's error names only a temporary copy
@@ -357,15 +399,38 @@ class KustomizeBuild:
                     raise
                 is_removed, lost = remove_failed_entry([*self._incomplete.values()], why.stderr)
                 if not is_removed:
-                    if re.search(r"no (resource )?match|nothing selected|var '", why.reason):
-                        return ""  # the settings of a transformer refer to what was left out
-                    raise
+                    if not _ABSENT_OBJECT_ERROR.search(why.stderr):
+                        raise
+                    if not (lost := self._remove_failed_transformer(why.stderr)):
+                        return ""
             if lost:
                 cause = self.left_out[0]
                 reason = f"{lost} is not applied, since {cause.reason}"
                 self.draft.skip(NotRendered(reason, cause.fix, cause.obstacle))
             for folder, data in self._incomplete.items():
                 self._write_kustomization(folder, data)
+
+    def _run_tool(self) -> str:
+        return run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
+
+    def _remove_failed_transformer(self, error: str) -> str:
+        """Remove the transformer without which the build gets past an error, and name it."""
+        cause = _ABSENT_OBJECT_ERROR.findall(error)
+        for folder, data in self._incomplete.items():
+            entries = data["transformers"] if isinstance(data.get("transformers"), list) else []
+            for number, entry in enumerate(entries):
+                data["transformers"] = entries[:number] + entries[number + 1 :]
+                self._write_kustomization(folder, data)
+                try:
+                    self._run_tool()
+                except NotRendered as why:
+                    if _ABSENT_OBJECT_ERROR.findall(why.stderr) == cause:
+                        data["transformers"] = entries
+                        self._write_kustomization(folder, data)
+                        continue
+                file = folder if _is_inline_yaml(entry) else os.path.join(folder, entry)
+                return f"a transformer in {self.space.shown(file)}"
+        return ""
 
     def _parse_cached(self, text: str) -> list[Document]:
         """Parse an object once, however many overlays leave it unchanged."""
@@ -379,7 +444,10 @@ class KustomizeBuild:
     def _parse(self, text: str) -> Iterator[Document]:
         parsed = parse_text(self.draft.place.file, text)
         for error in parsed.unread:
-            raise NotRendered(f"an object does not parse once built: {error.reason}")
+            names = re.findall(r"(?m)^(?:kind|  name): (\S+)$", text)[:2]
+            what = " ".join(names) or "an object"
+            fix = "check that the values of its variables are valid YAML where they are inserted"
+            raise NotRendered(f"{what} does not parse once built: {error.reason}", fix)
         for document in parsed.documents:
             annotations = document.get("metadata.annotations", {})
             origin = parse_mapping(

@@ -24,28 +24,52 @@ _DEFAULT_PATTERNS = (
 
 @frozen
 class SourceIgnore:
-    """The rules of the checkout in ``root``, whose source object has this ``spec.ignore``."""
+    """The rules of the checkout in ``root``, whose source object has this ``spec.ignore``.
+
+    ``sparse_checkout`` lists the only directories that are checked out, if there are any.
+    """
 
     draft: ReleaseDraft
     root: str
     spec_ignore: str = ""
+    sparse_checkout: tuple[str, ...] = ()
 
-    def ignores(self, path: str) -> bool:
+    def ignores(self, path: str, is_directory: bool = False) -> bool:
         """Return whether a file is left out. The last pattern that matches decides."""
+        if not self.is_checked_out(path):
+            return True
         names = os.path.relpath(path, self.root).split("/")
         own = [*self._file_patterns(names), *((names, e) for e in _lines(self.spec_ignore))]
         defaults = (*_VCS_PATTERNS, *(() if own else _DEFAULT_PATTERNS))
         for below, pattern in reversed([*((names, each) for each in defaults), *own]):
-            if _matches(pattern.removeprefix("!"), below):
+            if _matches(pattern.removeprefix("!"), below, is_directory):
                 return not pattern.startswith("!")
         return False
+
+    def ignores_directory(self, folder: str) -> bool:
+        """Return whether a directory is left out itself, and with all that it holds."""
+        files = (path for path, _ in self.draft.space.tree.walk(folder))
+        is_root = os.path.relpath(folder, self.root) == "."
+        return not is_root and self.ignores(folder, True) and all(map(self.ignores, files))
+
+    def is_linked(self, path: str) -> bool:
+        """Return whether a path goes through a symbolic link. No artifact has those."""
+        resolve = self.draft.space.tree.resolve
+        inner = os.path.relpath(path, self.root)
+        return resolve(path) != os.path.normpath(os.path.join(resolve(self.root), inner))
+
+    def is_checked_out(self, path: str) -> bool:
+        """Return whether a sparse checkout has a file. go-git compares the start of its path."""
+        starts = tuple(each.removeprefix("./") for each in self.sparse_checkout)
+        return not starts or os.path.relpath(path, self.root).startswith(starts)
 
     def _file_patterns(self, names: list[str]) -> Iterator[tuple[list[str], str]]:
         """Yield the patterns of the directories above a file, each with the path from there."""
         space = self.draft.space
         for depth in range(len(names) * (".." not in names)):
             folder = os.path.join(self.root, *names[:depth])
-            if space.tree.is_file(os.path.join(folder, IGNORE_FILE_NAME)):
+            file = os.path.join(folder, IGNORE_FILE_NAME)
+            if space.tree.is_file(file) and self.is_checked_out(file):
                 text = space.text(space.within(folder, IGNORE_FILE_NAME))
                 yield from ((names[depth:], each) for each in _lines(text))
 
@@ -54,10 +78,10 @@ def _lines(text: str) -> list[str]:
     return [e.rstrip(" ") for e in text.splitlines() if e.strip() and not e.startswith("#")]
 
 
-def _matches(pattern: str, names: list[str]) -> bool:
+def _matches(pattern: str, names: list[str], is_directory: bool) -> bool:
     """Return whether a pattern matches a file, or a directory above it."""
     if pattern.endswith("/"):
-        pattern, names = pattern[:-1], names[:-1]
+        pattern, names = pattern[:-1], names if is_directory else names[:-1]
     if "/" not in pattern:
         return any(fnmatchcase(each, pattern) for each in names)
     remaining, may_skip, has_matched = iter(names), False, False

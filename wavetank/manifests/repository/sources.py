@@ -12,6 +12,7 @@ from attrs import define, field
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import SOPS_ENCRYPTED_PREFIX, Document
+from wavetank.manifests.repository.archives_and_submodules import empty_submodules
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, git_root
@@ -126,12 +127,20 @@ def resolve_git_checkout(draft: ReleaseDraft, url: str, revision: str, path: str
 
 
 def require_checkout_directory(draft: ReleaseDraft, root: str, path: str) -> str:
-    """Return a directory of a checkout. Raises ``NotRendered`` if it does not exist."""
-    folder = draft.space.within(root, path.lstrip("/"))
-    if not draft.space.tree.is_dir(folder):
-        draft.require_included(folder)
-        raise NotRendered(f"its path {path} does not exist")
-    return folder
+    """Return a directory of a checkout. Raises ``NotRendered`` if a fresh clone would lack it."""
+    space = draft.space
+    folder = space.within(root, path.lstrip("/"))
+    if space.tree.is_file(folder):
+        why = NotRendered(f"its path {path} is a file", "name the directory that holds it")
+    elif not space.tree.is_dir(folder):
+        why = NotRendered(f"its path {path} does not exist")
+    elif not (any(space.tree.walk(folder)) or any(empty_submodules(space, folder))):
+        fix = "correct the path, or commit a file such as .gitkeep there"
+        why = NotRendered(f"its path {path} has no files, so it does not exist in Git", fix)
+    else:
+        return folder
+    draft.require_included(folder)
+    raise why
 
 
 def _normalize_git_url(url: str) -> str:

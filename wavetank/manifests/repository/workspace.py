@@ -150,6 +150,7 @@ class ReleaseDraft:
     source_warnings: list[ReaderWarning] = field(factory=list, kw_only=True)
     undefined_variables: set[str] = field(factory=set, kw_only=True)
     restricted_files: set[tuple[str, str, str]] = field(factory=set, kw_only=True)
+    keeps_variables: bool = field(default=False, kw_only=True)
 
     def take(self, path: str) -> bytes:
         """Return a file's content, and record that this release uses it."""
@@ -212,6 +213,7 @@ class ReleaseDraft:
             source_warnings=tuple(dict.fromkeys(self.source_warnings)),
             undefined_variables=tuple(sorted(self.undefined_variables)),
             restricted_files=tuple(sorted(self.restricted_files)),
+            keeps_variables=self.keeps_variables,
         )
 
 

@@ -1,0 +1,61 @@
+"""Finds the files of a repository that say how its kustomizations are built.
+
+Such a file can be anywhere, also outside the paths that the user has asked to check.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from enum import Enum
+from functools import lru_cache
+from pathlib import Path
+
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.confinement import git_root
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
+from wavetank.manifests.repository.setup_steps import SETUP_FILE
+from wavetank.manifests.repository.workspace import Workspace
+
+_NO_RESTRICTION = rb"(?i:^[^#\n]*load[-_]restrictor\W+(LoadRestrictions)?None)"
+_PATCHED_FIELD = rb"/spec/%b|^ {6}[^#\n]*\b%b:\s*\{?\s*(provider|secretRef|substitute)"
+
+
+class BuildSetting(Enum):
+    """What a file shows if it has this word, and matches this pattern."""
+
+    FLUX = b"kustomize.toolkit", rb"apiVersion\W+kustomize\.toolkit\.fluxcd\.io/"
+    UNRESTRICTED = b"estrictor", _NO_RESTRICTION
+    ARGO_CD_UNRESTRICTED = b"buildOptions", _NO_RESTRICTION
+    ARGO_CD_BUILD_OPTIONS = b"buildOptions", rb"^[^#\n]*kustomize\.buildOptions"
+    ARGO_CD_CONFIG_MAP = b"argocd-cm", rb"""^  name: ["']?argocd-cm["']?\s*$"""
+    ARGO_CD_HELM = b"buildOptions", rb"^[^#\n]*--enable-helm"
+    DECRYPTION_PATCH = b"decryption", _PATCHED_FIELD % (b"decryption", b"decryption")
+    POST_BUILD_PATCH = b"postBuild", _PATCHED_FIELD % (b"postBuild", b"postBuild")
+
+
+def find_build_settings(
+    space: Workspace, folder: str, tree: FileTree | None = None
+) -> dict[BuildSetting, str]:
+    """Return the settings of the repository around a directory, each with a file that shows it."""
+    tree = tree or space.tree
+    root = git_root(folder) or os.path.commonpath([folder, *map(tree.resolve, space.paths)])
+    return _scan(tree, root if root != "/" else folder)
+
+
+@lru_cache(maxsize=2)
+def _scan(tree: FileTree, root: str) -> dict[BuildSetting, str]:
+    def is_inside(path: str) -> bool:
+        return Path(tree.resolve(path)).is_relative_to(root)
+
+    found = {}
+    for path, _ in tree.walk(root, is_inside):
+        if (path.endswith(MANIFEST_SUFFIXES) or SETUP_FILE.search(path)) and is_inside(path):
+            with suppress(BadInput):  # it is reported if a release needs it
+                content = tree.read(path)
+                for setting in BuildSetting:
+                    word, pattern = setting.value
+                    if word in content and re.search(pattern, content, re.MULTILINE):
+                        found[setting] = path
+    return found
