@@ -64,6 +64,8 @@ def classify_changed_unread(
     if unread.obstacle is UnreadReason.FAILED and was_read:
         where = f"{unread.place.file}:{unread.place.line}"
         message = f"{where}: the change breaks {unread.title}: {unread.reason}"
+        if unread.fix and " --" not in unread.fix:  # no option repairs the release
+            message += f"; {unread.fix}"
         return evolve(unread, obstacle=UnreadReason.INVALID, message=message, fix="")
     return unread
 

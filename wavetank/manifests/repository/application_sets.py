@@ -37,6 +37,7 @@ from wavetank.manifests.repository.argo_cd_fields import (
     APPLICATION_SPEC,
     GENERATOR_TYPES,
     check_fields,
+    check_header,
 )
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import (
@@ -66,6 +67,7 @@ def render_application_set(draft: ReleaseDraft, owner: Document, known: KnownObj
     """Add an Application for each set of parameters."""
     draft.require_included(owner.place.file)
     check_fields(draft, owner, APPLICATION_SET_SPEC)
+    check_header(draft, owner)
     if not owner.each("spec.generators"):
         raise NotRendered("it has no generators")
     engine, names = _template_engine(draft, owner), set[str]()
@@ -79,6 +81,8 @@ def render_application_set(draft: ReleaseDraft, owner: Document, known: KnownObj
                     with draft.attempt():
                         _require_valid_name(each.name, names, engine)
                         names.add(each.name)
+                        if not generators.uses_clusters:
+                            _require_filled(each)
                         draft.add([each])
             except MissingKey:
                 if not generators.lacks_clusters:  # their Secrets may have the key
@@ -140,12 +144,28 @@ def _require_valid_name(name: str, earlier: set[str], engine: TemplateEngine) ->
         raise NotRendered(f"it generates the invalid Application name {short_repr(name)}", fix)
 
 
+def _require_filled(application: Document) -> None:
+    """A parameter that is not set leaves text that is invalid in these fields."""
+    labels = application.get("metadata.labels", {})
+    fields = {f"the label {key}": value for key, value in labels.items()} | {
+        f"destination.{key}": application.get(f"spec.destination.{key}")
+        for key in ("name", "server", "namespace")
+    }
+    for name, value in fields.items():
+        if re.search(r"\{\{|<no value>", str(value)):
+            raise NotRendered(
+                f"it generates Application {application.name} with {name} {short_repr(value)}",
+                "use only parameters that the generator sets",
+            )
+
+
 @define
 class _GeneratorEvaluator:
     """Evaluates an ApplicationSet's generators into sets of template parameters.
 
     - ``unmatched``: the warnings about patterns and selectors that match nothing.
     - ``lacks_clusters``: a cluster generator selects clusters that are not in the repository.
+    - ``uses_clusters``: there is a cluster generator, whose Secrets may get further labels.
     """
 
     draft: ReleaseDraft
@@ -153,6 +173,7 @@ class _GeneratorEvaluator:
     engine: TemplateEngine
     unmatched: list[ReaderWarning] = field(factory=list)
     lacks_clusters: bool = False
+    uses_clusters: bool = False
     _paths: dict[str, list[str]] = field(factory=dict)
 
     def generate(self, entry: Document, name: str, outer: Parameters) -> list[Parameters]:
@@ -252,7 +273,7 @@ class _GeneratorEvaluator:
         return {"path": folder, **segments, **flatten_parameters({"path": names})}
 
     def _clusters(self, spec: Document) -> Iterator[Parameters]:
-        selector = spec.part("selector")
+        selector, self.uses_clusters = spec.part("selector"), True
         rendered = (each for each in self.known.objects.values() if each.kind == "Secret")
         secrets = [
             each

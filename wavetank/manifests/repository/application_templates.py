@@ -33,6 +33,9 @@ _TOKEN = re.compile(
     rf"{_LITERAL}|(?<![\w.)$])(?:(?P<base>\$\w*)?(?P<fields>(?:\.[^\W\d]\w*)+)|(?P<word>\w+))",
     re.DOTALL,
 )
+_COMMAND_TOKEN = re.compile(
+    rf"{_LITERAL}|(?<![\w.$])slugify\b|\(|(?P<end>[|)]|(\s-)?}}}}$)", re.DOTALL
+)
 _STRING_MAP_INDEX = re.compile(r"\bindex(?= +\$?\.metadata\.(labels|annotations) )")
 _HELM_ONLY_FUNCTIONS = (
     *("include", "tpl", "required", "lookup"),
@@ -41,6 +44,17 @@ _HELM_ONLY_FUNCTIONS = (
 _HELPERS = """
 {{- define "normalize" }}
   {{- $name := regexReplaceAll "[^-a-z0-9.]" (lower .) "-" }}{{ trunc 253 $name | trimAll "-." }}
+{{- end }}
+{{- define "slugify" }}
+  {{- $limit := ternary (first .) 50 (gt (len .) 1) | int }}
+  {{- $keepsWords := or (lt (len .) 3) (index . 1) }}
+  {{- $slug := include "normalize" (last .) }}
+  {{- if not $keepsWords }}{{ $slug = trunc $limit $slug }}{{ end }}
+  {{- $slug = regexReplaceAll "[-.]+" $slug "-" | trimAll "-" }}
+  {{- if and (gt $limit 0) (gt (len $slug) $limit) }}
+    {{- $slug = regexReplaceAll "-[^-]*$" (trunc (add1 $limit | int) $slug) "" | trunc $limit }}
+  {{- end }}
+  {{- $slug }}
 {{- end }}
 {{- define "require" }}
   {{- $value := first . }}
@@ -154,12 +168,32 @@ class TemplateEngine:
             return "(" * (len(keys) - 1) + f"{base}." + ").".join(keys)
 
         # A missing label is "" in Argo CD, which holds labels in a map of strings.
-        return _TOKEN.sub(rewrite, _STRING_MAP_INDEX.sub("get", action[0]))
+        return _expand_slugify(_TOKEN.sub(rewrite, _STRING_MAP_INDEX.sub("get", action[0])))
+
+
+def _expand_slugify(action: str) -> str:
+    """Turn ``slugify 20`` into ``list 20 | include "slugify"``: a template has one argument."""
+    open_calls = [False]  # for each level of parentheses, whether its command is slugify
+
+    def rewrite(token: re.Match[str]) -> str:
+        if token[0] == "slugify":
+            open_calls[-1] = True
+            return "list"
+        if token[0] == "(":
+            open_calls.append(False)
+        if not token["end"]:
+            return token[0]
+        was_open, open_calls[-1] = open_calls[-1], False
+        if token[0] == ")" and len(open_calls) > 1:
+            open_calls.pop()
+        return ' | include "slugify" ' * was_open + token[0]
+
+    return _COMMAND_TOKEN.sub(rewrite, action)
 
 
 def _failure(why: NotRendered) -> NotRendered:
     """A syntax error is one in Argo CD too. Other errors may be due to Helm."""
-    if (found := re.search(r"parse error at \S+ (.*)", why.reason)) and "slugify" not in found[1]:
+    if found := re.search(r"parse error at \S+ (.*)", why.reason):
         return NotRendered(f"its Go template does not parse: {found[1]}")
     reason = f"its Go template was not evaluated: {why.reason}"
     return NotRendered(reason, why.fix or GENERATE_FIX_HINT, UnreadReason.UNAVAILABLE)

@@ -17,7 +17,11 @@ from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.located_yaml import ReaderWarning, SourceLocation
-from wavetank.manifests.repository.argo_cd_fields import APPLICATION_SPEC, check_fields
+from wavetank.manifests.repository.argo_cd_fields import (
+    APPLICATION_SPEC,
+    check_fields,
+    check_header,
+)
 from wavetank.manifests.repository.contents import RENDER_FIX_HINT
 from wavetank.manifests.repository.helm import pull_chart, render_chart, to_yaml_bytes
 from wavetank.manifests.repository.kustomize import (
@@ -58,6 +62,7 @@ def render_application(draft: ReleaseDraft, owner: Document, _known: KnownObject
     draft.tool, draft.namespace = "argocd", owner.get("spec.destination.namespace")
     if not owner.place.release.startswith("ApplicationSet "):  # that has checked its template
         check_fields(draft, owner, APPLICATION_SPEC)
+    check_header(draft, owner)
     name, server = (owner.get(f"spec.destination.{key}") for key in ("name", "server"))
     if name and server:
         draft.skip(NotRendered("its destination has both a name and a server", "remove one"))
@@ -113,15 +118,17 @@ def _render_source(draft: ReleaseDraft, owner: Document, source: Document) -> li
         draft.require_included(folder)
         raise NotRendered("it needs an Argo CD plugin", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
     if tool in ("kustomize", "plugin") or (not tool and find_kustomization_file(workspace, folder)):
-        if not find_kustomization_file(workspace, folder):
+        if not (file := find_kustomization_file(workspace, folder)):
             raise NotRendered(f"{workspace.shown(folder)} has no kustomization.yaml")
+        with draft.attempt():
+            _require_addable(source.part("kustomize"), workspace.settings(file))
         edits = _kustomize_edits(
             source.part("kustomize"), partial(_expand_build_env, owner, source)
         )
         if source.get("kustomize.ignoreMissingComponents", False):
             is_dir = workspace.tree.is_dir
             edits["components"] = [c for c in edits["components"] if is_dir(f"{folder}/{c}")]
-        return KustomizeBuild(draft, folder, edits).run()
+        return KustomizeBuild(draft, folder, edits, is_argo_cd_plugin=tool == "plugin").run()
     if tool == "helm" or (not tool and workspace.tree.is_file(f"{folder}/Chart.yaml")):
         return _render_helm(draft, owner, source, root, folder)
     return list(_read_directory(draft, folder, source))
@@ -300,6 +307,29 @@ def format_parameter_value(value: Any) -> str:
     return (
         "" if value is None else value if isinstance(value, str) else to_yaml_bytes(value).decode()
     )
+
+
+def _require_addable(options: Document, kustomization: Document) -> None:
+    """Raise ``NotRendered`` if ``kustomize edit add`` refuses the labels or annotations."""
+    in_templates = options.get("labelIncludeTemplates", False)
+    labels = kustomization.get("commonLabels", {})
+    if options.get("labelWithoutSelector", False):
+        similar = (
+            each.get("pairs", {})
+            for each in kustomization.each("labels")
+            if not each.get("includeSelectors", False)
+            and each.get("includeTemplates", False) == in_templates
+        )
+        labels = next(similar, {})
+    elif in_templates and options.get("commonLabels", {}):
+        reason = "its labelIncludeTemplates needs labelWithoutSelector"
+        raise NotRendered(reason, "set both, or neither")
+    annotations = kustomization.get("commonAnnotations", {})
+    for name, existing in (("Labels", labels), ("Annotations", annotations)):
+        repeated = [key for key in options.get(f"common{name}", {}) if key in existing]
+        if repeated and not options.get(f"forceCommon{name}", False):
+            reason = f"its common{name} set {repeated[0]}, as {kustomization.place.file} does"
+            raise NotRendered(reason, f"remove one of them, or set forceCommon{name}: true")
 
 
 def _kustomize_edits(options: Document, expand: Callable[[object], str]) -> dict[str, Any]:

@@ -7,6 +7,7 @@ The generators that ask a Git hosting service or a plugin are not described.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from difflib import get_close_matches
 from typing import Any
 
 from attrs import evolve
@@ -14,10 +15,14 @@ from attrs import evolve
 from wavetank.core.support.errors import did_you_mean, short_repr
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning
+from wavetank.manifests.repository.deployer_metadata import find_metadata_problems
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import ReleaseDraft
 
 UNKNOWN_FIELD_ID = "argocd-unknown-field"
+
+API_VERSION = "argoproj.io/v1alpha1"
+_KINDS = {each.lower(): each for each in ("Application", "ApplicationSet")}
 
 TYPE_NAMES = {
     str: "a string",
@@ -143,6 +148,23 @@ APPLICATION_SET_SPEC = _fields(
     syncPolicy=_fields("applicationsSync", "preserveResourcesOnDeletion"),
     template=_TEMPLATE,
 )
+
+
+def find_intended_kind(document: Document) -> str:
+    """Return Application or ApplicationSet if the object's kind is a misspelling of it, or ""."""
+    kind, _, group = document.kind.partition(".")
+    if group != API_VERSION.partition("/")[0] or kind in _KINDS.values():
+        return ""
+    return "".join(_KINDS[e] for e in get_close_matches(kind[:100].lower(), _KINDS, 1, 0.85))
+
+
+def check_header(draft: ReleaseDraft, owner: Document) -> None:
+    """Record a version or metadata that the API server rejects."""
+    if owner.get("apiVersion") != API_VERSION:
+        reason = f"Argo CD has no apiVersion {short_repr(owner.get('apiVersion'))}"
+        draft.skip(NotRendered(reason, f"write {API_VERSION}"))
+    for path, problem, fix in find_metadata_problems(owner):
+        draft.skip(NotRendered(f"{path}: {problem}", fix))
 
 
 def check_fields(

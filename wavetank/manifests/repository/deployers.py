@@ -11,6 +11,7 @@ from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.application_sets import render_application_set
 from wavetank.manifests.repository.argo_cd import render_application
+from wavetank.manifests.repository.argo_cd_fields import find_intended_kind
 from wavetank.manifests.repository.contents import RENDER_FIX_HINT, Release
 from wavetank.manifests.repository.flux import render_helm_release, render_kustomization
 from wavetank.manifests.repository.renderer import NotRendered
@@ -25,6 +26,8 @@ MAX_RELEASE_DEPTH = 12
 def _reject_unsupported_deployer(
     draft: ReleaseDraft, owner: Document, _known: KnownObjects
 ) -> None:
+    if kind := find_intended_kind(owner):
+        raise NotRendered(f"Argo CD has no kind {owner.get('kind')}", f"write {kind}")
     obstacle = draft.space.renderer.remote("").obstacle
     raise NotRendered(f"what a {owner.kind} installs is not rendered", RENDER_FIX_HINT, obstacle)
 
@@ -52,6 +55,7 @@ def is_deployer(document: Document) -> bool:
     is_dumped = document.get("metadata.uid") and document.get("metadata.resourceVersion")
     # The group of a HelmRelease may be misspelt.
     installs = kind in RENDERERS_BY_DEPLOYER_KIND or kind.startswith("HelmRelease.")
+    installs |= bool(find_intended_kind(document))
     return installs and not is_dumped and adapter_for(kind) is None
 
 

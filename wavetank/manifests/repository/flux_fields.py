@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TypeVar
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.argo_cd_fields import TYPE_NAMES
 from wavetank.manifests.repository.contents import PLACEHOLDER
+from wavetank.manifests.repository.deployer_metadata import find_metadata_problems
 
 MAX_RELEASE_NAME_LENGTH = 53
 
@@ -106,6 +107,8 @@ _PATTERNS = {
     r"GitRepository\.spec\.url": (r"(https?|ssh)://.*", "an http://, https:// or ssh:// URL"),
     r"HelmRepository\.spec\.url": (r"(https?|oci)://.*", "an http://, https:// or oci:// URL"),
     r"OCIRepository\.spec\.url": (r"oci://.*", "an oci:// URL"),
+    r"targetPath": (r"([\w\-.\\/]|\[[0-9]{1,5}])+", "a path such as a.b[0].c"),
+    r"valuesKey": (r"[\w\-.]+", "a key of a ConfigMap or Secret"),
     r"releaseName": (
         rf".{{,{MAX_RELEASE_NAME_LENGTH}}}",
         f"at most {MAX_RELEASE_NAME_LENGTH} characters",
@@ -158,6 +161,7 @@ def find_field_problems(document: Document, crds: Sequence[Document]) -> Iterato
     if not (declared or _VERSION.fullmatch(document.get("apiVersion"))):
         fix = f"use {'v2' if document.get('kind') == 'HelmRelease' else 'v1'}"
         yield FieldProblem("apiVersion", f"Flux has no version {version} of this kind", fix, True)
+    yield from (FieldProblem(*each, True) for each in find_metadata_problems(document))
     fields = _fields_of(document)
     for path, value, children, siblings in _walk(document.item.plain(), fields, ""):
         schemas = [found for each in declared if (found := _schema_at(each, path)) is not None]
@@ -188,6 +192,9 @@ def find_missing_fields(document: Document) -> Iterator[str]:
     """Yield the paths of the required fields that a Flux object lacks."""
     if document.kind not in _SPECS:
         return
+    has_chart = document.get("spec.chart", {}) or document.get("spec.chartRef", {})
+    if document.get("kind") == "HelmRelease" and not has_chart:
+        yield "spec.chart"
     for path, value, children, _ in _walk(document.item.plain(), _fields_of(document), ""):
         if children and isinstance(value, dict):
             names = (_rule_for(_REQUIRED, document, path) or "").split()
