@@ -394,3 +394,27 @@ def test_a_finding_is_attributed_to_the_root_that_deploys_its_object(check):
     files = FILES | {"k8s/proxy.yaml": paused} | application(source=source("k8s"))
     out = check(files)[1]
     assert "[deployment-paused]" in out and "found in argo " in out and "found in apps" not in out
+
+
+@pytest.mark.parametrize(
+    ("text", "slug"),
+    [
+        ("{{ slugify .branch }}", "feat-my-long-v1-2"),
+        ("{{ .branch | slugify 12 | upper -}}", "FEAT-MY-LONG"),
+        ("{{ .branch | slugify 11 }}", "feat-my"),
+        ("{{ .branch | slugify 2 }}", "fe"),
+        ('{{ print (slugify 11 false (print .branch ")")) "|slugify" }}', "feat-my-lo|slugify"),
+    ],
+)
+def test_slugify(helm, text, slug):
+    generator = elements({"branch": "Feat/my__long-v1.2"})
+    found = read(FILES | application_set(generator, name="a", note=text, **STRICT))
+    assert generated(found) == {"a": slug}
+
+
+@pytest.mark.parametrize("field", ["namespace: a", "name: in-cluster"])
+def test_unset_parameter_in_the_destination_fails(field):
+    text = application_set(elements("a"), name="a")["argo/set.yaml"]
+    key = field.split(":")[0]
+    files = {"argo/set.yaml": text.replace(field, f"{key}: '{{{{typo}}}}'")}
+    assert f"with destination.{key} '{{{{typo}}}}'" in failure(FILES | files)

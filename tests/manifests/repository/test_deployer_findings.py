@@ -1,5 +1,6 @@
 """``check`` reports what keeps Flux from reconciling, also if no rendered object changes."""
 
+import json
 import shutil
 import subprocess
 
@@ -7,7 +8,9 @@ import pytest
 
 from tests.checks.pairs import shop
 from tests.manifests.repository.layouts import (
+    OWN_SOURCE,
     URL,
+    chart,
     config_object,
     gitops_object,
     read,
@@ -341,3 +344,55 @@ def test_a_cluster_that_only_deploys_to_another_is_checked(kustomize):
 
     assert check(files("")) == []
     assert check_change({}, files(depends("absent"))) == [(MISSING, "error")]
+
+
+def run_against_base(capsys, base, change):
+    commit_base(base)
+    write(change)
+    code = main(["check", ".", "--base=HEAD", "--steps=1", "--jobs=1", "--no-save"])
+    return code, " ".join("".join(capsys.readouterr()).split())
+
+
+def post_rendered(path, value):
+    operations = json.dumps([{"op": "add", "path": path, "value": value}])
+    patch = f"{{target: {{kind: Deployment}}, patch: '{operations}'}}"
+    spec = f"chart: {{spec: {{chart: chart, {OWN_SOURCE}}}}}"
+    return {"web.yaml": release(f"{spec}, postRenderers: [{{kustomize: {{patches: [{patch}]}}}}]")}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("path", "status", "text"),
+    [("/spec/replicas", 0, "edited: Deployment"), ("/spec/a/b", 2, "breaks HelmRelease ops/cache")],
+)
+def test_change_to_only_a_post_renderer_is_rendered(helm, kustomize, capsys, path, status, text):
+    base = chart() | post_rendered("/spec/replicas", 3)
+    code, out = run_against_base(capsys, base, post_rendered(path, 4))
+    assert code == status and text in out
+
+
+@pytest.mark.slow
+def test_clusters_that_exchange_their_values_are_rendered(helm, capsys):
+    def applications(**counts):
+        helm = "helm: {releaseName: web, valuesObject: {replicas: %d}}"
+        spec = f"destination: {{name: %s}}, source: {{repoURL: '{URL}', path: chart, {helm}}}"
+        texts = (gitops_object("Application", spec % each, each[0]) for each in counts.items())
+        return {"argo/all.yaml": "".join(texts)}
+
+    base = chart() | applications(east=3, west=4)
+    assert "edited: Deployment" in run_against_base(capsys, base, applications(east=4, west=3))[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_in_base", [False, True])
+def test_new_variables_in_the_path_that_needs_them(kustomize, capsys, is_in_base):
+    own = {"web/own.yaml": config_object("ConfigMap", "data: {A: b}", "own")}
+    base = layout(sync()) | (own if is_in_base else {})
+    _, out = run_against_base(capsys, base, layout(sync(variables("own"))) | own)
+    assert ("but only this Kustomization applies it" in out) != is_in_base
+
+
+@pytest.mark.slow
+def test_broken_release_is_reported_with_its_fix(kustomize, capsys):
+    code, out = run_against_base(capsys, layout(sync()), {".sourceignore": "/web/"})
+    assert code == 2 and "out of the source's artifact; include it with a ! pattern" in out

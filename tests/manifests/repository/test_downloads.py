@@ -95,15 +95,49 @@ def test_a_downloaded_chart_is_located_at_its_release(helm, server):
     assert (place.file, place.line, place.template) == ("db.yaml", 6, "db/templates/shop.yaml")
 
 
-def test_another_repository_is_cloned_or_mapped(tmp_path):
-    url = (tmp_path / "other").as_uri()
-    source = f"source: {{repoURL: '{url}', path: k8s}}"
-    write({"../other/k8s/shop.yaml": shop(), "app.yaml": gitops_object("Application", source)})
+@pytest.fixture
+def other_repository(tmp_path, monkeypatch):
+    """Return the URL of a Git repository beside the checked one."""
+    monkeypatch.delenv("GIT_ALLOW_PROTOCOL", raising=False)
+    write({f"../other/{name}": text for name, text in BASE.items()})
     for command in ("init", "add .", "-c user.name=a -c user.email=a@example.com commit -m a"):
         subprocess.run(["git", *command.split()], cwd="../other", check=True, capture_output=True)
-    assert unread(read({})) == {"Application ops/web": "unavailable"}
+    return (tmp_path / "other").as_uri()
+
+
+def application(url):
+    return {"app.yaml": gitops_object("Application", f"source: {{repoURL: '{url}', path: base}}")}
+
+
+def test_another_repository_is_cloned_or_mapped(kustomize, other_repository, monkeypatch):
+    url = other_repository
+    monkeypatch.setenv("GIT_ALLOW_PROTOCOL", "file")
+    assert unread(read(application(url))) == {"Application ops/web": "unavailable"}
     assert replicas(read({}, download=True)) == [{"default/shop": 2}]
     assert replicas(read({}, sources={url: "../other"})) == [{"default/shop": 2}]
+
+
+@pytest.mark.parametrize(
+    "layout",
+    [
+        application,
+        lambda url: application(url.removeprefix("file://")),
+        lambda url: {"web/kustomization.yaml": f"resources: ['{url}//base']"},
+    ],
+)
+def test_download_does_not_clone_a_local_repository(kustomize, other_repository, layout):
+    found = read(layout(other_repository), download=True)
+    assert replicas(found) == [] and "a local Git repository" in found.unread[0].reason
+
+
+@pytest.mark.parametrize("scheme", ["file://", ""])
+def test_download_does_not_load_a_schema_from_outside(helm, tmp_path, scheme):
+    schemas = {
+        "web/values.schema.json": f'{{"$ref": "{scheme}{tmp_path}/schema.json"}}',
+        "../schema.json": '{"required": ["private"]}',
+    }
+    reasons = [each.reason for each in read(chart("web") | schemas, download=True).unread]
+    assert reasons == ["web/values.schema.json refers to a file outside the repository"]
 
 
 def test_a_plugin_runs_only_on_request(kustomize, tmp_path):
@@ -117,3 +151,31 @@ def test_a_plugin_runs_only_on_request(kustomize, tmp_path):
     assert not (tmp_path / "ran").exists()
     if shutil.which("kustomize"):  # kubectl cannot run executables
         assert replicas(read({}, plugins=True)) == [{"default/shop": 3}]
+
+
+REMOTE_BASE = "https://example.invalid/base"
+
+
+@pytest.mark.parametrize(
+    ("field", "left_out"),
+    [
+        (f"patches: [{{path: '{REMOTE_BASE}/patch.yaml'}}]", "patch.yaml is remote"),
+        (f"openapi: {{path: '{REMOTE_BASE}/api.json'}}", "api.json is remote"),
+        ("transformers: [own.yaml, count.yaml]", "a transformer in base/count.yaml is not applied"),
+        ("transformers: [patch.yaml, count.yaml]", "a transformer in base/patch.yaml is not"),
+    ],
+)
+def test_skip_remote_builds_the_rest_of_a_kustomization(kustomize, field, left_out):
+    head = "apiVersion: builtin\nmetadata: {name: %s}\nkind: %sTransformer\n"
+    count = "replica: {name: %s, count: 5}\nfieldSpecs: [{kind: Deployment, path: spec/replicas}]"
+    patch = "patch: '{apiVersion: apps/v1, kind: Deployment, metadata: {name: far}}'"
+    files = {
+        "base/kustomization.yaml": f"resources: [shop.yaml, '{REMOTE_BASE}']\n{field}",
+        "base/own.yaml": head % ("own", "ReplicaCount") + count % "shop",
+        "base/count.yaml": head % ("far", "ReplicaCount") + count % "far",
+        "base/patch.yaml": head % ("patch", "Patch") + patch,
+    }
+    found = read(BASE | files, "base/kustomization.yaml", skip_remote=True)
+    assert replicas(found) == [{"default/shop": 5 if "own" in field else 2}]
+    assert unread(found) == {"kustomization base": "excluded"}
+    assert any(left_out in each.reason for each in found.unread)

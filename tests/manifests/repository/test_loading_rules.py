@@ -5,12 +5,22 @@ from pathlib import Path
 import pytest
 
 from tests.checks.pairs import shop
-from tests.manifests.repository.layouts import BASE, OWN_SOURCE, URL, chart, gitops_object, read
+from tests.manifests.repository.layouts import (
+    BASE,
+    OWN_SOURCE,
+    URL,
+    chart,
+    config_object,
+    gitops_object,
+    read,
+    replicas,
+    unread,
+)
 from wavetank.checks.rules.deployers import check_deployers
 
 
-def flux(path="web"):
-    return {"sync.yaml": gitops_object("Kustomization", f"path: {path}, {OWN_SOURCE}")}
+def flux(path="web", more=""):
+    return {"sync.yaml": gitops_object("Kustomization", f"path: {path}, {OWN_SOURCE}, {more}")}
 
 
 def argo(more=""):
@@ -85,3 +95,177 @@ def test_two_selectors_that_match_nothing_have_different_triggers():
     spec = f"generators: [{entry % 'c'}, {entry % 'd'}], template: {{spec: {{project: default}}}}"
     found = read({"set.yaml": gitops_object("ApplicationSet", spec)})
     assert len({each.identity for each in check_deployers(found.environments, ["."])}) == 2
+
+
+WEB = {"web/shop.yaml": shop()}
+
+
+@pytest.mark.parametrize("files", [flux(), argo()])
+def test_directory_without_files_does_not_exist_in_git(kustomize, files):
+    Path("web/old").mkdir(parents=True)
+    assert "its path web has no files" in reasons(files)
+    assert reasons({"web/.gitkeep": ""}) == ""
+
+
+def test_path_must_be_a_directory():
+    assert "is a file" in reasons(WEB | flux("web/shop.yaml"))
+
+
+def test_missing_values_file_is_named(helm):
+    files = helm_release("chart: chart, valuesFiles: [values.yaml]")
+    (found,) = read(files).unread
+    assert "entry values.yaml does not exist" in found.reason and "root of the source" in found.fix
+
+
+@pytest.mark.parametrize(
+    ("patterns", "is_refused"),
+    [("/web/", True), ("/*\n!/other", True), ("/*\n!/web/shop.yaml", False), ("/web/*", False)],
+)
+def test_ignored_path_is_not_in_the_artifact(kustomize, patterns, is_refused):
+    found = reasons(WEB | flux() | {".sourceignore": patterns})
+    assert found == "Flux leaves web out of the source's artifact" * is_refused
+
+
+@pytest.mark.parametrize(
+    ("listed", "reason"),
+    [
+        ("./web, base", ""),
+        ("base", "Flux leaves web out of"),
+        ("web", "Flux leaves base/kustomization.yaml out of"),
+        ("web, base, gone", "lists gone, which does not exist"),
+    ],
+)
+def test_sparse_checkout(kustomize, listed, reason):
+    source = gitops_object("HelmRepository", f"sparseCheckout: [{listed}]", "flux-system")
+    files = {
+        "source.yaml": source.replace("HelmRepository", "GitRepository"),
+        "web/kustomization.yaml": "resources: [../base]",
+    }
+    found = reasons(BASE | flux() | files)
+    assert reason in found and bool(found) == bool(reason)
+
+
+def test_flux_does_not_deploy_a_link_in_a_path_without_a_kustomization(kustomize):
+    Path("web").mkdir()
+    Path("web/link.yaml").symlink_to("../shared/far.yaml")
+    found = read(WEB | flux() | {"shared/far.yaml": shop().replace("shop", "far")})
+    assert replicas(found) == [{"default/shop": 2}]
+    assert unread(found) == {"Kustomization ops/web": "excluded"}
+    Path("link").symlink_to("web")
+    assert "link needs a symbolic link" in reasons(flux("link"))
+
+
+@pytest.mark.parametrize(
+    ("more", "other", "is_refused"),
+    [
+        ("", "", True),
+        ("decryption: {provider: sops}", "", False),
+        ("", "patches:\n- patch: |\n    spec:\n      decryption:\n        provider: sops", False),
+    ],
+)
+def test_encrypted_secret_needs_decryption(kustomize, more, other, is_refused):
+    secret = config_object("Secret", "stringData: {a: 'ENC[AES256_GCM]'}\nsops: {version: '3'}")
+    files = flux(more=more) | {"web/secret.yaml": secret, "cluster/parent.yaml": other}
+    found = " ".join(each.reason for each in read(files, "sync.yaml").unread)
+    assert ("Secret settings is encrypted with SOPS" in found) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("more", "other", "result"),
+    [
+        ("postBuild: {substitute: {}}", "", {"Deployment default/shop": "failed"}),
+        ("postBuild: {substituteStrategy: Always}", "", {}),
+        ("", "path: /spec/postBuild", {"Deployment default/shop": "unavailable"}),
+    ],
+)
+def test_default_is_not_substituted_without_variables(kustomize, more, other, result):
+    files = {"web/shop.yaml": shop("replicas: '${COUNT:=3}'"), "cluster/parent.yaml": other}
+    assert unread(read(files | flux(more=more), "sync.yaml")) == result
+
+
+def test_errors_after_substitution_name_their_cause(kustomize):
+    files = {"web/settings.yaml": config_object("ConfigMap", 'data: {a: "${A}"}')}
+    (environment,) = read(files | flux(more="postBuild: {substitute: {A: '1'}}")).environments
+    assert "kustomize drops the quotes" in environment.manifests().unread[0].message
+    found = reasons(flux(more="postBuild: {substitute: {A: '*.example.com'}}"))
+    assert found.startswith("ConfigMap settings does not parse once built")
+
+
+@pytest.mark.parametrize(
+    ("own", "options", "reason"),
+    [
+        ("commonAnnotations: {a: b}", "commonAnnotations: {a: b}", "commonAnnotations set a"),
+        ("commonLabels: {a: b}", "commonLabels: {a: c}", "commonLabels set a"),
+        ("commonLabels: {a: b}", "commonLabels: {a: c}, forceCommonLabels: true", ""),
+        ("commonLabels: {a: b}", "commonLabels: {a: c}, labelWithoutSelector: true", ""),
+        ("labels: [{pairs: {a: b}}]", "commonLabels: {a: c}", ""),
+        ("labels: [{pairs: {a: b}}]", "commonLabels: {a: c}, labelWithoutSelector: true", "set a"),
+        ("", "commonLabels: {a: c}, labelIncludeTemplates: true", "needs labelWithoutSelector"),
+    ],
+)
+def test_argo_cd_adds_labels_as_kustomize_edit_does(kustomize, own, options, reason):
+    files = WEB | {"web/kustomization.yaml": f"resources: [shop.yaml]\n{own}"}
+    found = reasons(files | argo(f"kustomize: {{{options}}}"))
+    assert reason in found and bool(found) == bool(reason)
+
+
+@pytest.mark.parametrize(
+    ("config", "is_refused"),
+    [
+        ("", False),
+        ("metadata:\n  name: argocd-cm", True),
+        ("kustomize.buildOptions: --enable-exec", True),
+        ("kustomize.buildOptions: --enable-helm", False),
+    ],
+)
+def test_argo_cd_needs_an_option_for_helm_charts(kustomize, helm, config, is_refused):
+    files = {"web/kustomization.yaml": "helmCharts: [{name: db}]", "argocd.yaml": config}
+    found = reasons(chart("web/charts/db") | argo() | files)
+    assert found == "Argo CD does not run the helmCharts of web/kustomization.yaml" * is_refused
+
+
+@pytest.mark.parametrize(
+    ("metadata", "flux_path", "argo_reason"),
+    [
+        ("name: My_App", "metadata.name", "not a DNS subdomain"),
+        ("name: web, labels: {a: b c}", "metadata.labels", "a valid label"),
+        ("name: web, labels: {a: 1}", "metadata.labels", "a is not a string"),
+        ("name: web, annotations: {a: 1}", "", "a is not a string"),
+        ("name: '${APP}', labels: {a: '${A}'}", "", ""),
+    ],
+)
+def test_metadata_of_flux_and_argo_cd_objects(kustomize, metadata, flux_path, argo_reason):
+    def edited(files):
+        return WEB | {"sync.yaml": files["sync.yaml"].replace("name: web", metadata, 1)}
+
+    findings = check_deployers(read(edited(flux())).environments, ["."])
+    assert "".join(each.subject for each in findings) == flux_path
+    found = reasons(edited(argo()))
+    assert argo_reason in found and bool(found) == bool(argo_reason)
+
+
+@pytest.mark.parametrize(
+    ("spec", "path"),
+    [
+        ("suspend: true", "spec.chart"),
+        ("valuesFrom: [{kind: Secret, name: a, targetPath: a b}]", "spec.valuesFrom.targetPath"),
+        ("valuesFrom: [{kind: Secret, name: a, valuesKey: a/b}]", "spec.valuesFrom.valuesKey"),
+    ],
+)
+def test_helm_release_that_the_api_server_rejects(spec, path):
+    found = read({"sync.yaml": gitops_object("HelmRelease", spec)}, skip_remote=True)
+    assert path in [each.subject for each in check_deployers(found.environments, ["."])]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "fixes"),
+    [
+        ("Application", "Applicaton", ["write Application"]),
+        ("Application", "applicationset", ["write ApplicationSet"]),
+        ("v1alpha1", "v1", ["write argoproj.io/v1alpha1"]),
+        ("Application", "AppProject", []),
+    ],
+)
+def test_misspelt_kind_or_version_of_an_application(old, new, fixes):
+    found = read(WEB | {"sync.yaml": argo()["sync.yaml"].replace(old, new)})
+    assert [each.fix for each in found.unread] == fixes
