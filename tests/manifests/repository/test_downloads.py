@@ -95,14 +95,18 @@ def test_a_downloaded_chart_is_located_at_its_release(helm, server):
     assert (place.file, place.line, place.template) == ("db.yaml", 6, "db/templates/shop.yaml")
 
 
-@pytest.fixture
-def other_repository(tmp_path, monkeypatch):
-    """Return the URL of a Git repository beside the checked one."""
-    monkeypatch.delenv("GIT_ALLOW_PROTOCOL", raising=False)
-    write({f"../other/{name}": text for name, text in BASE.items()})
+def commit_other(tmp_path, files):
+    """Return the URL of a new Git repository beside the checked one."""
+    write({f"../other/{name}": text for name, text in files.items()})
     for command in ("init", "add .", "-c user.name=a -c user.email=a@example.com commit -m a"):
         subprocess.run(["git", *command.split()], cwd="../other", check=True, capture_output=True)
     return (tmp_path / "other").as_uri()
+
+
+@pytest.fixture
+def other_repository(tmp_path, monkeypatch):
+    monkeypatch.delenv("GIT_ALLOW_PROTOCOL", raising=False)
+    return commit_other(tmp_path, BASE)
 
 
 def application(url):
@@ -138,6 +142,47 @@ def test_download_does_not_load_a_schema_from_outside(helm, tmp_path, scheme):
     }
     reasons = [each.reason for each in read(chart("web") | schemas, download=True).unread]
     assert reasons == ["web/values.schema.json refers to a file outside the repository"]
+
+
+@pytest.fixture
+def outside_schema(tmp_path):
+    """Return a schema that needs a file outside the repository, which no values satisfy."""
+    write({"../private.json": '{"required": ["private"]}'})
+    return f'{{"$ref": "{(tmp_path / "private.json").as_uri()}"}}'
+
+
+def test_a_schema_on_a_server_cannot_name_a_local_file(helm, server, outside_schema):
+    url, requests = server
+    schemas = {"web/values.schema.json": f'{{"$ref": "{url}/a.json"}}', "../a.json": outside_schema}
+    found = read(chart("web") | schemas, download=True)
+    assert replicas(found) == [{"default/web-web": 2}] and not found.unread and not requests
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_outside", [False, True])
+def test_kustomize_applies_only_the_own_schema_of_a_downloaded_chart(
+    helm, kustomize, server, outside_schema, is_outside
+):
+    write({"../db/values.schema.json": outside_schema if is_outside else '{"required": ["own"]}'})
+    with tarfile.open("../db.tgz", "w:gz") as packed:
+        packed.add("../db", "db")
+    entry = f"name: db, releaseName: a, version: 1.0.0, repo: '{server[0]}'"
+    found = read({"web/kustomization.yaml": f"helmCharts: [{{{entry}}}]"}, download=True)
+    assert replicas(found) == [{"default/a-db": 2}] * is_outside
+    assert ["the schema" in each.reason for each in found.unread] == [True] * (not is_outside)
+
+
+@pytest.mark.slow
+def test_the_chart_of_a_remote_base_cannot_name_a_local_file(
+    helm, kustomize, outside_schema, tmp_path, monkeypatch
+):
+    monkeypatch.setenv("GIT_ALLOW_PROTOCOL", "file")
+    charts = "helmCharts: [{name: db, releaseName: %s}]"
+    base = {"kustomization.yaml": charts % "far", "charts/db/values.schema.json": outside_schema}
+    url = commit_other(tmp_path, chart("charts/db") | base)
+    files = {"web/kustomization.yaml": f"resources: ['{url}']\n{charts % 'own'}"}
+    found = read(chart("web/charts/db") | files, download=True)
+    assert replicas(found) == [{"default/far-db": 2, "default/own-db": 2}]
 
 
 def test_a_plugin_runs_only_on_request(kustomize, tmp_path):

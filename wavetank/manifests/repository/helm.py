@@ -44,9 +44,9 @@ DOCUMENTATION_TEMPLATE = re.compile(
 """Matches templates such as ``README.md.gotmpl``, which may quote manifests but yield none."""
 
 _STUB_KIND = "MissingDependency"
-_SCHEMA_REF = rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|%s)|\\u00[2-7]\w*"\s*:'
-_REMOTE_SCHEMA_REF = re.compile(_SCHEMA_REF % rb"https?://json-schema\.org/")
-_NON_HTTP_SCHEMA_REF = re.compile(_SCHEMA_REF % rb"https?://")
+_REMOTE_SCHEMA_REF = re.compile(
+    rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
+)
 _FILE_SCHEMA_REF = re.compile(rb'(?s)"\$ref"\s*:\s*"file:|\A(?!.*"\$id").*"\$ref"\s*:\s*"/')
 """An absolute path is a file, unless ``$id`` gives it another base."""
 _PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
@@ -190,18 +190,19 @@ def _locked_version(files: dict[str, bytes], name: str) -> str:
     return next((d.get("version") for d in lock.each("dependencies") if d.get("name") == name), "")
 
 
-def has_remote_schema(name: str, content: bytes, depth: int = 0, *, download: bool = False) -> bool:
-    """Return whether a file is, or packs, a values schema that needs one which Helm must not load.
+def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
+    """Return whether a file is, or packs, a values schema for which Helm may load another.
 
-    With ``download``, Helm may load URLs. It would read any other reference from this machine.
+    Helm must never do that: even a schema on a server can refer to any file on this machine.
     """
-    if not name.endswith(".tgz") or depth > MAX_SUBCHART_DEPTH:
-        reference = _NON_HTTP_SCHEMA_REF if download else _REMOTE_SCHEMA_REF
-        return name.endswith("values.schema.json") and bool(reference.search(content))
+    if not name.endswith(".tgz"):
+        return name.endswith("values.schema.json") and bool(_REMOTE_SCHEMA_REF.search(content))
+    if depth > MAX_SUBCHART_DEPTH:
+        return True
     with suppress(tarfile.TarError, EOFError), tarfile.open(fileobj=io.BytesIO(content)) as packed:
         for each in packed:
             file = packed.extractfile(each) if each.isfile() else None
-            if file and has_remote_schema(each.name, file.read(), depth + 1, download=download):
+            if file and has_remote_schema(each.name, file.read(), depth + 1):
                 return True
     return False
 
@@ -273,7 +274,7 @@ def render_chart(
     command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
     command.append(f"--namespace={draft.namespace or current_namespace()}")
     command.append(f"--api-versions={SERVED_KINDS}")
-    if any(has_remote_schema(*e, download=renderer.options.download) for e in files.items()):
+    if any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
     schema = files.get("chart/values.schema.json", b"")
     if _FILE_SCHEMA_REF.search(schema) and "--skip-schema-validation" not in flags:

@@ -21,7 +21,12 @@ from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import SourceLocation, parse_documents
 from wavetank.manifests.repository.build_settings import BuildSetting, find_build_settings
-from wavetank.manifests.repository.helm import chart_files, has_remote_schema, to_yaml_bytes
+from wavetank.manifests.repository.helm import (
+    chart_files,
+    has_remote_schema,
+    pull_chart,
+    to_yaml_bytes,
+)
 from wavetank.manifests.repository.left_out_objects import remove_failed_entry
 from wavetank.manifests.repository.load_restrictions import record_outside_file
 from wavetank.manifests.repository.plain_files import (
@@ -98,6 +103,7 @@ class KustomizeBuild:
         # The kustomizations that may refer to what is left out, by directory, bases first.
         self._incomplete: dict[str, dict[str, Any]] = {}
         self._values_files: list[str] = []
+        self._has_unvetted_schema = False
         self._copy_kustomization(
             self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]}
         )
@@ -262,6 +268,7 @@ class KustomizeBuild:
         """Copy an entry of a list such as ``resources``. Return its replacement, or ""."""
         if _REMOTE_RESOURCE_URL.match(entry):
             if self.options.download:
+                self._has_unvetted_schema = True  # a remote base may have helmCharts too
                 return entry
             self.left_out.append(self.space.renderer.remote(entry))
             return ""
@@ -352,21 +359,25 @@ class KustomizeBuild:
         for key, value in data.items():  # kustomize puts them on Helm's command line
             if isinstance(value, str) and value.startswith("-"):
                 raise NotRendered(f"helmCharts: {key} must not start with a hyphen")
-        for path in (f"{name}-{chart.get('version')}/{name}", name):
-            folder = self.space.within(chart_home, path)
-            if self.space.tree.is_file(f"{folder}/Chart.yaml"):
-                for inner, content in chart_files(self.draft, folder, stubs=None).items():
-                    if not has_remote_schema(inner, content, download=self.options.download):
-                        self.files[os.path.normpath(f"{chart_home}/{name}/{inner}")] = content
-                data = {key: value for key, value in data.items() if "repo" not in key.lower()}
-                break
-        else:
-            if not self.options.download:
-                self.left_out.append(self.space.renderer.remote(f"chart {name}"))
-                with suppress(BadInput):  # a change of its values changes what is skipped
-                    for each in _file_references(data):
-                        self.draft.take(self.space.within(kustomization_dir, each))
-                return None
+        version = str(data.get("version") or "")
+        paths = f"{name}-{version}/{name}", name
+        folders = (self.space.within(chart_home, each) for each in paths)
+        folder = next((e for e in folders if self.space.tree.is_file(f"{e}/Chart.yaml")), "")
+        if not (folder or self.options.download):
+            self.left_out.append(self.space.renderer.remote(f"chart {name}"))
+            with suppress(BadInput):  # a change of its values changes what is skipped
+                for each in _file_references(data):
+                    self.draft.take(self.space.within(kustomization_dir, each))
+            return None
+        if folder or not chart.get("repo"):
+            data = {key: value for key, value in data.items() if "repo" not in key.lower()}
+        else:  # kustomize would not vet the schema of a chart that it pulls itself
+            version = version or (">0.0.0-0" if data.get("devel") else "")
+            folder = pull_chart(self.draft, chart.get("repo"), name, version)
+        for inner, content in chart_files(self.draft, folder, stubs=None).items() if folder else ():
+            self._has_unvetted_schema |= has_remote_schema(inner, content)
+            for path in paths:  # which of them kustomize reads depends on its version, and on repo
+                self.files[os.path.normpath(f"{chart_home}/{path}/{inner}")] = content
         self._flags.add("--enable-helm")
         self._values_files += (os.path.join(kustomization_dir, e) for e in _file_references(data))
         return data
@@ -411,7 +422,10 @@ class KustomizeBuild:
                 self._write_kustomization(folder, data)
 
     def _run_tool(self) -> str:
-        return run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
+        flags = sorted(self._flags)
+        if self._has_unvetted_schema and "--enable-helm" in flags:
+            flags.append(f"--helm-command={self.space.renderer.helm_without_schemas}")
+        return run_kustomize(self.space, self.files, self.folder, *flags)
 
     def _remove_failed_transformer(self, error: str) -> str:
         """Remove the transformer without which the build gets past an error, and name it."""

@@ -32,6 +32,11 @@ _CREDENTIALS = re.compile(
 _NETWORK_PROTOCOLS = "https:http:ssh:git"
 """With ``file``, a repository could have Git read any other on this machine."""
 
+_HELM_WITHOUT_SCHEMAS = """#!/bin/sh
+if [ "$1" = template ]; then shift; set -- template --skip-schema-validation "$@"; fi
+exec helm "$@"
+"""
+
 T = TypeVar("T")
 
 
@@ -130,6 +135,14 @@ class Renderer:
         # A forked worker must not delete its parent's directory.
         weakref.finalize(self, lambda: shutil.rmtree(folder) if os.getpid() == owner_pid else None)
         return folder
+
+    @cached_property
+    def helm_without_schemas(self) -> str:
+        """A program that kustomize can run as Helm, and that loads no values schema."""
+        script = Path(self.downloads, "helm")
+        script.write_text(_HELM_WITHOUT_SCHEMAS)
+        script.chmod(0o700)
+        return str(script)
 
     def download(self, what: str, *commands: Sequence[str]) -> str:
         """Run commands that fill a new directory, if downloads are allowed, and return it."""
