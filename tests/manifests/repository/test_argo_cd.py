@@ -412,9 +412,19 @@ def test_slugify(helm, text, slug):
     assert generated(found) == {"a": slug}
 
 
+def with_typo(field, more=""):
+    text = application_set(elements("a"), name="a")["argo/set.yaml"]
+    text = text.replace(field, f"{field.split(':')[0]}: '{{{{typo}}}}'")
+    return FILES | {"argo/set.yaml": text.replace("destination:", f"{more}destination:")}
+
+
 @pytest.mark.parametrize("field", ["namespace: a", "name: in-cluster"])
 def test_unset_parameter_in_the_destination_fails(field):
-    text = application_set(elements("a"), name="a")["argo/set.yaml"]
-    key = field.split(":")[0]
-    files = {"argo/set.yaml": text.replace(field, f"{key}: '{{{{typo}}}}'")}
-    assert f"with destination.{key} '{{{{typo}}}}'" in failure(FILES | files)
+    files = with_typo(field, "syncPolicy: {syncOptions: [CreateNamespace=true]}\n      ")
+    assert f"with destination.{field.split(':')[0]} '{{{{typo}}}}'" in failure(files)
+
+
+def test_unset_namespace_matters_only_to_objects_without_one():
+    assert unread(read(with_typo("namespace: a"))) == {"Deployment {{typo}}/shop": "unavailable"}
+    placed = shop().replace("{name: shop}", "{name: shop, namespace: a}", 1)
+    assert unread(read({"apps/a/shop.yaml": placed})) == {}

@@ -111,6 +111,12 @@ def test_path_must_be_a_directory():
     assert "is a file" in reasons(WEB | flux("web/shop.yaml"))
 
 
+def test_packaged_chart_in_git_is_not_refused():
+    found = read(helm_release("chart: web-1.0.0.tgz") | {"web-1.0.0.tgz": ""})
+    assert [each.reason for each in found.unread] == ["its chart web-1.0.0.tgz is packaged"]
+    assert found.unread[0].obstacle.value == "unavailable"
+
+
 def test_missing_values_file_is_named(helm):
     files = helm_release("chart: chart, valuesFiles: [values.yaml]")
     (found,) = read(files).unread
@@ -130,6 +136,7 @@ def test_ignored_path_is_not_in_the_artifact(kustomize, patterns, is_refused):
     ("listed", "reason"),
     [
         ("./web, base", ""),
+        ("'${APP}', base", ""),
         ("base", "Flux leaves web out of"),
         ("web", "Flux leaves base/kustomization.yaml out of"),
         ("web, base, gone", "lists gone, which does not exist"),
@@ -161,6 +168,8 @@ def test_flux_does_not_deploy_a_link_in_a_path_without_a_kustomization(kustomize
         ("", "", True),
         ("decryption: {provider: sops}", "", False),
         ("", "patches:\n- patch: |\n    spec:\n      decryption:\n        provider: sops", False),
+        ("", "spec:\n  decryption:\n    provider: sops", False),
+        ("", "spec:\n  sourceRef: {}\n  decryption:\n    provider: sops", True),
     ],
 )
 def test_encrypted_secret_needs_decryption(kustomize, more, other, is_refused):
@@ -225,11 +234,26 @@ def test_argo_cd_needs_an_option_for_helm_charts(kustomize, helm, config, is_ref
 
 
 @pytest.mark.parametrize(
+    ("file", "text", "is_refused"),
+    [
+        ("operator.yaml", "kustomizeBuildOptions: --enable-helm", False),
+        ("settings.env", "kustomize.buildOptions=--enable-helm", False),
+        ("plugin.yaml", "discover: {}\ngenerate: kustomize build --enable-helm", False),
+        ("Makefile", "all:\n\tkustomize build --enable-helm", True),
+    ],
+)
+def test_helm_is_enabled_outside_argocd_cm(kustomize, helm, file, text, is_refused):
+    files = {"web/kustomization.yaml": "helmCharts: [{name: db}]", file: text}
+    files["argocd.yaml"] = "metadata:\n  name: argocd-cm"
+    assert bool(reasons(chart("web/charts/db") | argo() | files)) == is_refused
+
+
+@pytest.mark.parametrize(
     ("metadata", "flux_path", "argo_reason"),
     [
         ("name: My_App", "metadata.name", "not a DNS subdomain"),
         ("name: web, labels: {a: b c}", "metadata.labels", "a valid label"),
-        ("name: web, labels: {a: 1}", "metadata.labels", "a is not a string"),
+        ("name: web, labels: {a: 1}", "", "a is not a string"),
         ("name: web, annotations: {a: 1}", "", "a is not a string"),
         ("name: '${APP}', labels: {a: '${A}'}", "", ""),
     ],
@@ -264,6 +288,7 @@ def test_helm_release_that_the_api_server_rejects(spec, path):
         ("Application", "applicationset", ["write ApplicationSet"]),
         ("v1alpha1", "v1", ["write argoproj.io/v1alpha1"]),
         ("Application", "AppProject", []),
+        ("Application", "ApplicationList", []),
     ],
 )
 def test_misspelt_kind_or_version_of_an_application(old, new, fixes):

@@ -145,11 +145,15 @@ def _require_valid_name(name: str, earlier: set[str], engine: TemplateEngine) ->
 
 
 def _require_filled(application: Document) -> None:
-    """A parameter that is not set leaves text that is invalid in these fields."""
+    """A parameter that is not set leaves text that is invalid in these fields.
+
+    The namespace matters only if it is created, or if an object has none of its own.
+    """
     labels = application.get("metadata.labels", {})
+    creates = "CreateNamespace=true" in application.get("spec.syncPolicy.syncOptions", [])
     fields = {f"the label {key}": value for key, value in labels.items()} | {
         f"destination.{key}": application.get(f"spec.destination.{key}")
-        for key in ("name", "server", "namespace")
+        for key in ("name", "server", *("namespace",) * creates)
     }
     for name, value in fields.items():
         if re.search(r"\{\{|<no value>", str(value)):

@@ -153,7 +153,7 @@ APPLICATION_SET_SPEC = _fields(
 def find_intended_kind(document: Document) -> str:
     """Return Application or ApplicationSet if the object's kind is a misspelling of it, or ""."""
     kind, _, group = document.kind.partition(".")
-    if group != API_VERSION.partition("/")[0] or kind in _KINDS.values():
+    if group != API_VERSION.partition("/")[0] or kind.removesuffix("List") in _KINDS.values():
         return ""
     return "".join(_KINDS[e] for e in get_close_matches(kind[:100].lower(), _KINDS, 1, 0.85))
 

@@ -18,8 +18,15 @@ from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
 from wavetank.manifests.repository.workspace import Workspace
 
+_SUFFIXES = *MANIFEST_SUFFIXES, ".env", ".properties", ".jsonnet", ".libsonnet", ".gotmpl", ".tftpl"
 _NO_RESTRICTION = rb"(?i:^[^#\n]*load[-_]restrictor\W+(LoadRestrictions)?None)"
-_PATCHED_FIELD = rb"/spec/%b|^ {6}[^#\n]*\b%b:\s*\{?\s*(provider|secretRef|substitute)"
+_ENABLE_HELM = rb"^[^#\n]*--enable-helm"
+_PATCHED_FIELD = (
+    rb"/spec/%(field)b"
+    rb"|^ {6}[^#\n]*\b%(field)b:\s*\{?\s*(provider|secretRef|substitute)"
+    rb"|\A(?!(?s:.*)sourceRef)(?s:.*)^ +%(field)b:"
+)
+"""A JSON patch, an inline patch, or a file with a patch, which has no source."""
 
 
 class BuildSetting(Enum):
@@ -27,12 +34,14 @@ class BuildSetting(Enum):
 
     FLUX = b"kustomize.toolkit", rb"apiVersion\W+kustomize\.toolkit\.fluxcd\.io/"
     UNRESTRICTED = b"estrictor", _NO_RESTRICTION
-    ARGO_CD_UNRESTRICTED = b"buildOptions", _NO_RESTRICTION
+    # The ArgoCD resource of an operator has kustomizeBuildOptions.
+    ARGO_CD_UNRESTRICTED = b"uildOptions", _NO_RESTRICTION
     ARGO_CD_BUILD_OPTIONS = b"buildOptions", rb"^[^#\n]*kustomize\.buildOptions"
     ARGO_CD_CONFIG_MAP = b"argocd-cm", rb"""^  name: ["']?argocd-cm["']?\s*$"""
-    ARGO_CD_HELM = b"buildOptions", rb"^[^#\n]*--enable-helm"
-    DECRYPTION_PATCH = b"decryption", _PATCHED_FIELD % (b"decryption", b"decryption")
-    POST_BUILD_PATCH = b"postBuild", _PATCHED_FIELD % (b"postBuild", b"postBuild")
+    ARGO_CD_HELM = b"uildOptions", _ENABLE_HELM
+    ARGO_CD_HELM_PLUGIN = b"discover:", _ENABLE_HELM  # an Application need not name this plugin
+    DECRYPTION_PATCH = b"decryption", _PATCHED_FIELD % {b"field": b"decryption"}
+    POST_BUILD_PATCH = b"postBuild", _PATCHED_FIELD % {b"field": b"postBuild"}
 
 
 def find_build_settings(
@@ -51,7 +60,7 @@ def _scan(tree: FileTree, root: str) -> dict[BuildSetting, str]:
 
     found = {}
     for path, _ in tree.walk(root, is_inside):
-        if (path.endswith(MANIFEST_SUFFIXES) or SETUP_FILE.search(path)) and is_inside(path):
+        if (path.endswith(_SUFFIXES) or SETUP_FILE.search(path)) and is_inside(path):
             with suppress(BadInput):  # it is reported if a release needs it
                 content = tree.read(path)
                 for setting in BuildSetting:

@@ -18,11 +18,11 @@ def find_metadata_problems(document: Document) -> Iterator[tuple[str, str, str]]
     if re.search(r"[^-a-z0-9.]", document.name) and not PLACEHOLDER.search(document.name):
         fix = "use only lower-case letters, digits, - and ."
         yield "metadata.name", "it is not a DNS subdomain", fix
-    is_flux = ".fluxcd.io" in document.kind  # kustomize turns its annotations into strings
-    for field in ("metadata.labels", *(() if is_flux else ("metadata.annotations",))):
-        for key, value in document.get(field, {}).items():
+    # Flux applies such an object: kustomize converts annotations, and Flux replaces the labels.
+    for field in () if ".fluxcd.io" in document.kind else ("labels", "annotations"):
+        for key, value in document.get(f"metadata.{field}", {}).items():
             if isinstance(value, int | float):
-                yield field, f"the value of {key} is not a string", "quote the value"
+                yield f"metadata.{field}", f"the value of {key} is not a string", "quote the value"
     for key, value in document.get("metadata.labels", {}).items():
         if isinstance(value, str) and not any(map(PLACEHOLDER.search, (str(key), value))):
             for cause in validate_labels({str(key): value}, "metadata.labels"):

@@ -162,8 +162,10 @@ def _source_ignore(
     patterns = {each.get("spec.ignore") for each in sources}
     listed = {tuple(map(str, each.get("spec.sparseCheckout", []))) for each in sources}
     sparse = listed.pop() if len(listed) == 1 else ()
+    if any("${" in each for each in sparse):  # a Kustomization that was not read substitutes it
+        sparse = ()
     tree = draft.space.tree
-    for each in sparse:
+    for each in () if draft.pinned else sparse:  # another revision may have the directory
         path = draft.space.within(root, _within_source(each))
         if not (tree.is_dir(path) or tree.is_file(path)):
             reason = f"the sparseCheckout of {kind} {name} lists {each}, which does not exist"
@@ -419,6 +421,11 @@ def _resolve_release_chart(
         root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
         root, path = _resolve_source_ref(draft, ref, namespace, name, known)
+        if workspace.tree.is_file(file := workspace.within(root, path)) and path.endswith(".tgz"):
+            draft.take(file)
+            draft.require_included(file)
+            fix = "unpack it, or --exclude it"
+            raise NotRendered(f"its chart {path} is packaged", fix, UnreadReason.UNAVAILABLE)
         folder = require_checkout_directory(draft, root, path)
     paths = [workspace.within(root, _within_source(str(e))) for e in spec.get("valuesFiles", [])]
     if spec.get("ignoreMissingValuesFiles", False):

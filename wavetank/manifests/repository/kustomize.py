@@ -188,7 +188,8 @@ class KustomizeBuild:
             config = found.get(BuildSetting.ARGO_CD_BUILD_OPTIONS) or found.get(
                 BuildSetting.ARGO_CD_CONFIG_MAP
             )
-            if config and BuildSetting.ARGO_CD_HELM not in found:
+            permits = {BuildSetting.ARGO_CD_HELM, BuildSetting.ARGO_CD_HELM_PLUGIN}
+            if config and permits.isdisjoint(found):
                 reason = f"Argo CD does not run {charts}"
                 fix = f"add `--enable-helm` to kustomize.buildOptions in {self.space.shown(config)}"
                 self.draft.inputs.append(reason)
