@@ -383,13 +383,39 @@ def test_clusters_that_exchange_their_values_are_rendered(helm, capsys):
     assert "edited: Deployment" in run_against_base(capsys, base, applications(east=4, west=3))[1]
 
 
+OWN = {"web/own.yaml": config_object("ConfigMap", "data: {A: b}", "own")}
+ROOT = sync(name="cluster")
+NEEDS_OWN = layout(sync(f"targetNamespace: ops, {variables('own')}")) | OWN
+
+
+@pytest.mark.parametrize(
+    ("base", "more", "severity"),
+    [
+        (layout(""), {}, "error"),
+        (layout(sync().replace("./web", "./infra")), {}, "error"),
+        (layout(ROOT + sync(depends("cluster"))), {"cluster/root.yaml": ROOT}, "error"),
+        (layout(sync()), {}, "warning"),
+        (layout("") | OWN, {}, "warning"),
+        (layout(sync()) | OWN, {}, ""),
+        (layout(sync(variables("own"))), {}, ""),
+        (layout(""), {"infra/own.yaml": OWN["web/own.yaml"]}, ""),
+        (layout(""), {"setup.sh": "kubectl create configmap own"}, ""),
+    ],
+)
+def test_new_variables_in_the_path_that_needs_them(kustomize, base, more, severity):
+    found = check_change(base, NEEDS_OWN | more)
+    assert found == [(MISSING, severity)] * bool(severity)
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("is_in_base", [False, True])
-def test_new_variables_in_the_path_that_needs_them(kustomize, capsys, is_in_base):
-    own = {"web/own.yaml": config_object("ConfigMap", "data: {A: b}", "own")}
-    base = layout(sync()) | (own if is_in_base else {})
-    _, out = run_against_base(capsys, base, layout(sync(variables("own"))) | own)
-    assert ("but only this Kustomization applies it" in out) != is_in_base
+def test_new_kustomization_that_needs_its_own_variables_fails(kustomize, capsys):
+    code, out = run_against_base(capsys, layout(""), NEEDS_OWN)
+    assert code == 1 and "needs ConfigMap ops/own (substituteFrom), but only it applies" in out
+
+
+def test_kustomization_that_deploys_itself_can_add_its_variables(kustomize):
+    own = {"cluster/own.yaml": OWN["web/own.yaml"]}
+    assert check_change(layout(ROOT), layout(sync(variables("own"), "cluster")) | own) == []
 
 
 @pytest.mark.slow

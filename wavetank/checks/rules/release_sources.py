@@ -1,4 +1,4 @@
-"""Reports what was noticed while Argo CD's objects and Helm charts were rendered.
+"""Reports what was noticed while Flux's and Argo CD's objects and Helm charts were rendered.
 
 Like those of ``deployers.py``, these findings concern releases, and not their objects.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from attrs import evolve
 
@@ -16,6 +16,11 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests.repository import Environment
 from wavetank.manifests.repository.argo_cd import NO_MATCH_ID
 from wavetank.manifests.repository.argo_cd_fields import UNKNOWN_FIELD_ID
+from wavetank.manifests.repository.flux_references import (
+    REFERENCE_MISSING_ID,
+    FluxObjects,
+    Reference,
+)
 from wavetank.manifests.repository.published_charts import ASSUMED_DEPENDENCY_ID
 
 UNKNOWN_FIELD = FindingType(UNKNOWN_FIELD_ID, "Argo CD object has an unknown field")
@@ -64,7 +69,55 @@ def check_changed_release_sources(
             introduced.append(evolve(each, weight=Severity.WRONG))
         else:
             introduced.append(each)
+    introduced += (each for old, new in versions for each in _check_own_variables(old, new))
     return introduced, existing
+
+
+def _check_own_variables(old: Environment, new: Environment) -> Iterator[ManifestFinding]:
+    """Report new variables that only the Kustomization which needs them for its build applies.
+
+    The cluster is assumed to have an object that the base deploys or needs.
+    """
+    before, after = FluxObjects(old), FluxObjects(new)
+    needed = {each.title for each in before.references}
+    for ref in (e for e in after.references if e.field == "spec.postBuild.substituteFrom"):
+        if ref.title in needed or before.is_deployed(ref) or not after.is_only_in_own_path(ref):
+            continue
+        doubt = _why_it_may_exist(before, after, ref)
+        yield ManifestFinding(
+            REFERENCE_MISSING_ID,
+            (
+                f"{ref.user.title} needs {ref.title} (substituteFrom), but only it applies that",
+                "Flux does not build it until that object exists" + f"; {doubt}" * bool(doubt),
+            ),
+            "move the object to another Kustomization, or merge it before the reference",
+            Severity.WARNING if doubt else Severity.WRONG,
+            about=ref.user.title,
+            subject=ref.title,
+            place=evolve(ref.user.place, line=ref.user.item.line_of(ref.path), path=ref.path),
+        )
+
+
+def _why_it_may_exist(before: FluxObjects, after: FluxObjects, ref: Reference) -> str:
+    """Return how the object may reach the cluster before the build that needs it, or ""."""
+    if not before.environment.releases or before.environment.name != after.environment.name:
+        return "the bootstrap of a new cluster may create it"
+    if before.resolves(ref):
+        return "the base defines it, and it may have been applied by hand"
+    if supplier := after.named_supplier(ref):
+        return f"{supplier} may supply it"
+    waits_for_parent = any(
+        each.user.key == ref.user.key and each.title == ref.user.place.release
+        for each in before.references
+    )
+    folder = PurePosixPath("/", ref.user.get("spec.path"))
+    has_same_path = any(
+        each.key == ref.user.key and PurePosixPath("/", each.get("spec.path")) == folder
+        for each in before.objects
+    )
+    if has_same_path and not waits_for_parent:
+        return "its previous version applies the object if that reconciles the commit first"
+    return ""
 
 
 FINDING_TYPES = (UNKNOWN_FIELD, NO_MATCH, ASSUMED_DEPENDENCY)

@@ -8,11 +8,9 @@ from collections.abc import Callable, Iterator
 from hashlib import sha256
 from typing import Any
 
-from attrs import evolve
-
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
-from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
+from wavetank.manifests.located_yaml import parse_documents
 from wavetank.manifests.repository.build_settings import BuildSetting, find_build_settings
 from wavetank.manifests.repository.flux_fields import MAX_RELEASE_NAME_LENGTH
 from wavetank.manifests.repository.flux_values import merge_release_values
@@ -41,8 +39,6 @@ from wavetank.manifests.repository.substitution import (
 )
 from wavetank.manifests.repository.workspace import ReleaseDraft, merge_values
 from wavetank.manifests.unread import UnreadInput, UnreadReason
-
-REFERENCE_MISSING_ID = "flux-reference-missing"
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
 _SUBSTITUTE_DISABLED_MARKER = re.compile(
@@ -94,7 +90,6 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
             draft.skip(_link_error(link))
     draft.add(_with_common_metadata(each, owner) for each in build.run(rewrite))
     _require_decryption(draft, owner, build)
-    _report_own_variable_sources(draft, owner, known)
     if rewrite is None and "${" in build.output:
         # A parent Kustomization that the user did not ask to check may add postBuild.
         settings = find_build_settings(draft.space, build.folder)
@@ -129,27 +124,6 @@ def _require_decryption(draft: ReleaseDraft, owner: Document, build: KustomizeBu
             if each.kind == "Secret" and str(mode).lower() != "disabled":
                 reason = f"Secret {each.name} is encrypted with SOPS, and Flux does not decrypt it"
                 draft.skip(NotRendered(reason, "set spec.decryption in the Kustomization"))
-
-
-def _report_own_variable_sources(draft: ReleaseDraft, owner: Document, known: KnownObjects) -> None:
-    """Warn if a change adds variables to the very Kustomization that needs them to build.
-
-    Those that the base has are in the cluster already, as a bootstrap applies them beforehand.
-    """
-    if (base := draft.space.base) is None:
-        return
-    own = {each.title: each for each in draft.documents}
-    for ref in owner.each("spec.postBuild.substituteFrom"):
-        title = f"{ref.get('kind')} {owner.namespace}/{ref.get('name')}"
-        if title not in own or title in known.objects or ref.get("optional", False):
-            continue
-        files = filter(base.tree.is_file, (own[title].place.file, *base.tree.replaced))
-        name = re.compile(rf"name\W+{re.escape(ref.get('name'))}(?![\w.-])".encode())
-        if not any(name.search(base.tree.read(each)) for each in files):
-            place = evolve(owner.place, line=ref.item.line, path="spec.postBuild.substituteFrom")
-            message = f"Flux needs {title} for the build, but only this Kustomization applies it"
-            fix = "move that object to another Kustomization, or apply it first"
-            draft.warn(ReaderWarning(REFERENCE_MISSING_ID, place, message, fix))
 
 
 def _source_ignore(

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document
@@ -14,6 +14,7 @@ from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.repository.contents import PLACEHOLDER, Environment, Release
 from wavetank.manifests.unread import UnreadInput
 
+REFERENCE_MISSING_ID = "flux-reference-missing"
 SETTINGS_KINDS = ("ConfigMap", "Secret")
 
 _REFERENCE_FIELDS = {
@@ -173,6 +174,16 @@ class FluxObjects:
                 for each in self._custom_resources
             )
         )
+
+    def is_only_in_own_path(self, ref: Reference) -> bool:
+        """Return whether nothing supplies the object but the Kustomization that needs it."""
+        own = [each for each in self.environment.releases if each.name == ref.user.title]
+        if not any(map(ref.names, _by_name(own).get(ref.name, ()))):
+            return False
+        if any(each.key == ref.user.key for release in own for each in release.deployers):
+            return False  # its previous version applies the object along with the reference
+        rest = tuple(each for each in self.environment.releases if each not in own)
+        return not FluxObjects(evolve(self.environment, releases=rest)).resolves(ref)
 
     def _is_bootstrapped(self, ref: Reference) -> bool:
         """Return whether ``flux bootstrap`` or the Flux Operator creates the object."""
