@@ -14,6 +14,8 @@ from tests.manifests.repository.layouts import (
     config_object,
     gitops_object,
     read,
+    replicas,
+    unread,
     write,
 )
 from wavetank.checks.comparison.pairing import EnvironmentPair
@@ -115,6 +117,9 @@ OCI = source("redis", "OCIRepository")
         (sync("postBuild: {substitute: {A: 1}}"), [("flux-field-invalid", "error")]),
         (sync().replace("Kustomization", "Kustomisation"), [("flux-field-invalid", "error")]),
         (sync("futureOption: true"), [("flux-field-invalid", "warning")]),
+        (source("b", more="include: [{repository: {name: platform}}]"), []),
+        (source("b", more="include: [{repository: {name: platfrom}}]"), [(MISSING, "error")]),
+        (source("b", more="include: [{toPath: a}]"), [("gitops-field-missing", "warning")]),
         (source("b", more="ref: {brnach: a}"), [("flux-field-invalid", "error")]),
         (release(f"{CHART}, values: {{any: {{thing: 1}}}}") + OCI, []),
     ],
@@ -422,3 +427,62 @@ def test_kustomization_that_deploys_itself_can_add_its_variables(kustomize):
 def test_broken_release_is_reported_with_its_fix(kustomize, capsys):
     code, out = run_against_base(capsys, layout(sync()), {".sourceignore": "/web/"})
     assert code == 2 and "out of the source's artifact; include it with a ! pattern" in out
+
+
+def including(entry, path="web"):
+    """Return a Kustomization whose source includes another."""
+    far = source("far").replace(URL, "https://example.invalid/far.git")
+    own = source("app", more=f"include: [{entry}]" * bool(entry))
+    user = sync("targetNamespace: a", ref="kind: GitRepository, name: app")
+    return layout(far + own + user.replace("./web", path))
+
+
+KUSTOMIZATION = "web/kustomization.yaml"
+FAR = "{repository: {name: far}, toPath: %s}"
+
+
+@pytest.mark.parametrize(
+    ("files", "workloads"),
+    [
+        (including(FAR % "lib", "lib/prod"), 0),
+        (including("{repository: {name: far}}", "far"), 0),
+        (including(FAR % "lib/prod", "lib"), 0),
+        (including(FAR % "web/lib"), 1),
+        (including(FAR % "lib") | {KUSTOMIZATION: "resources: [shop.yaml, ../lib]"}, 1),
+        (including(FAR % "lib") | {KUSTOMIZATION: "resources: [shop.yaml]\ncrds: [../lib/a]"}, 0),
+    ],
+)
+def test_included_source_is_undecided_and_not_missing(kustomize, files, workloads):
+    commit_base(files)
+    found = read({})
+    assert unread(found) == {"Kustomization ops/web": "unavailable"}
+    assert "of far, which is not read" in found.unread[0].reason
+    assert sum("a/shop" in each for each in replicas(found)) == workloads
+
+
+def test_included_chart_is_undecided():
+    spec = "chart: {spec: {chart: lib/db, sourceRef: {kind: GitRepository, name: app}}}"
+    commit_base({"all.yaml": source("app", more=f"include: [{FAR % 'lib'}]") + release(spec)})
+    assert unread(read({})) == {"HelmRelease ops/cache": "unavailable"}
+
+
+def test_untracked_copy_of_an_included_source_is_read(kustomize):
+    commit_base(including(FAR % "lib", "lib"))
+    found = read({"lib/shop.yaml": shop("replicas: 4")})
+    assert not found.unread and replicas(found)[0]["a/shop"] == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("entry", "status", "text"),
+    [
+        ("{repository: {name: platform}, fromPath: infra, toPath: lib}", 0, "no new errors"),
+        ("{repository: {name: platform}, fromPath: gone}", 2, "gone of platform, which does not"),
+        (FAR % "infra", 2, "as infra, which is a directory already"),
+        (FAR % "web/lib", 3, "of far, which is not read"),
+        ("{repository: {name: absent}}", 1, "needs GitRepository ops/absent (include)"),
+    ],
+)
+def test_change_that_adds_an_include(kustomize, capsys, entry, status, text):
+    code, out = run_against_base(capsys, including(""), including(entry))
+    assert code == status and text in out

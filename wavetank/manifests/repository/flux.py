@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from hashlib import sha256
 from typing import Any
 
@@ -29,6 +30,7 @@ from wavetank.manifests.repository.sources import (
     KnownObjects,
     config_or_secret_data,
     defining_repository_root,
+    has_tracked_files,
     require_checkout_directory,
     resolve_git_checkout,
 )
@@ -37,7 +39,7 @@ from wavetank.manifests.repository.substitution import (
     find_malformed_variable,
     substitute_variables,
 )
-from wavetank.manifests.repository.workspace import ReleaseDraft, merge_values
+from wavetank.manifests.repository.workspace import ReleaseDraft, is_within, merge_values
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
@@ -51,10 +53,13 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
     draft.tool, draft.namespace = "flux", owner.get("spec.targetNamespace")
     draft.cluster = owner.get("spec.kubeConfig.secretRef.name") or draft.cluster
     rewrite = _post_build_substitution(draft, owner, known)
-    path = owner.get("spec.path")
-    root, path = _resolve_source_ref(
-        draft, owner.part("spec.sourceRef"), owner.namespace, path, known
-    )
+    ref = owner.part("spec.sourceRef")
+    root, path = _resolve_source_ref(draft, ref, owner.namespace, owner.get("spec.path"), known)
+    ignore = _read_source(draft, root, ref, owner.namespace, known)
+    top = draft.space.within(root, path)
+    copies = [why for each, why in draft.copied.items() if is_within(each, top)]
+    if copies and not draft.space.tree.is_dir(top):
+        raise copies[0]
     for pin in () if draft.space.tree.is_dir(f"{root}/{path}") else draft.pinned:
         reason = f"its path {path} is not in the work tree, and {pin.digest} was not read"
         raise NotRendered(reason, pin.fix, pin.obstacle)
@@ -67,10 +72,11 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
     for each in (e for e in edits["components"] if _NOT_LOCAL_PATH.match(str(e))):
         raise NotRendered(f"Flux needs a local, relative path for the component {each}")
     if owner.get("spec.ignoreMissingComponents", False):
-        is_dir = draft.space.tree.is_dir
-        edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
-    ref = owner.part("spec.sourceRef")
-    ignore = _source_ignore(draft, root, ref, owner.namespace, known)
+        edits["components"] = [
+            each
+            for each in edits["components"]
+            if draft.space.tree.is_dir(f"{folder}/{each}") or draft.copy_at(f"{folder}/{each}")
+        ]
     if ref.get("kind") == "GitRepository" and ignore.ignores_directory(folder):
         raise _not_in_artifact_error(draft, folder, ignore)
     if ref.get("kind") == "GitRepository" and ignore.is_linked(folder):
@@ -80,6 +86,8 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
         paths = _scan_manifest_paths(draft, folder, ignore, ref.get("kind") != "ExternalArtifact")
         if ref.get("kind") == "GitRepository":
             paths = _without_links(draft, paths, ignore)
+        for why in copies:
+            draft.skip(why)
         edits["resources"] = [f"./{os.path.relpath(each, folder)}" for each in paths]
     build = KustomizeBuild(draft, folder, edits)
     if ref.get("kind") == "GitRepository":
@@ -126,10 +134,13 @@ def _require_decryption(draft: ReleaseDraft, owner: Document, build: KustomizeBu
                 draft.skip(NotRendered(reason, "set spec.decryption in the Kustomization"))
 
 
-def _source_ignore(
+def _read_source(
     draft: ReleaseDraft, root: str, ref: Document, namespace: str, known: KnownObjects
 ) -> SourceIgnore:
-    """Return what a source leaves out. A bootstrap's source may be in no rendered release."""
+    """Return what a source leaves out, and record what it includes from other sources.
+
+    A bootstrap's source may be in no rendered release.
+    """
     kind, name = ref.get("kind"), ref.get("name")
     found = known.objects.get(f"{kind} {ref.get('namespace') or namespace}/{name}")
     sources = [found] if found else known.written(kind, name)
@@ -145,7 +156,45 @@ def _source_ignore(
             reason = f"the sparseCheckout of {kind} {name} lists {each}, which does not exist"
             draft.inputs.append(reason)
             raise NotRendered(reason, "correct or remove that entry")
-    return SourceIgnore(draft, root, patterns.pop() if len(patterns) == 1 else "", sparse)
+    ignore = SourceIgnore(draft, root, patterns.pop() if len(patterns) == 1 else "", sparse)
+    if len({str(each.get("spec.include", [])) for each in sources}) == 1:
+        for entry in sources[0].each("spec.include"):
+            _record_include(draft, ignore, sources[0], entry, known)
+    return ignore
+
+
+def _record_include(
+    draft: ReleaseDraft,
+    ignore: SourceIgnore,
+    source: Document,
+    entry: Document,
+    known: KnownObjects,
+) -> None:
+    """Record the path that an ``include`` entry fills, and whether Flux fails to copy it there."""
+    space, name, start = draft.space, entry.get("repository.name"), entry.get("fromPath")
+    end = entry.get("toPath") or name
+    if not name or "${" in start + end:
+        return
+    target = space.within(ignore.root, _within_source(end))
+    includes = f"GitRepository {source.name} includes {start or '.'} of {name}"
+    other = ReleaseDraft(space, draft.name, draft.place, inputs=[entry.text])
+    ref, problem = Document.of({"kind": "GitRepository", "name": name}, entry.place), None
+    with suppress(NotRendered):  # it is remote, or its absence is a finding
+        origin = space.within(*_resolve_source_ref(other, ref, source.namespace, start, known))
+        if not (other.pinned or space.tree.is_dir(origin) or space.tree.is_file(origin)):
+            problem = NotRendered(f"{includes}, which does not exist", "correct that fromPath")
+    is_taken = space.tree.is_dir(target) and ignore.is_checked_out(f"{target}/*")
+    if is_taken and not draft.pinned and has_tracked_files(space, ignore.root, target):
+        fix = "choose a toPath that does not exist, since Flux does not merge directories"
+        problem = NotRendered(f"{includes} as {end}, which is a directory already", fix)
+    draft.inputs += other.inputs
+    if problem:
+        draft.inputs.append(problem.reason)
+        draft.skip(problem)
+    elif not space.tree.is_dir(target):  # else the user has put a copy there
+        fix = f"copy it to {space.shown(target)}, or pass --skip-remote to check the rest"
+        obstacle = space.renderer.remote(name).obstacle
+        draft.copied[target] = NotRendered(f"{includes}, which is not read", fix, obstacle)
 
 
 def _require_in_artifact(draft: ReleaseDraft, paths: list[str], ignore: SourceIgnore) -> None:
@@ -395,6 +444,7 @@ def _resolve_release_chart(
         root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
         root, path = _resolve_source_ref(draft, ref, namespace, name, known)
+        ignore = _read_source(draft, root, ref, namespace, known)
         if workspace.tree.is_file(file := workspace.within(root, path)) and path.endswith(".tgz"):
             draft.take(file)
             draft.require_included(file)
@@ -402,10 +452,11 @@ def _resolve_release_chart(
             raise NotRendered(f"its chart {path} is packaged", fix, UnreadReason.UNAVAILABLE)
         folder = require_checkout_directory(draft, root, path)
     paths = [workspace.within(root, _within_source(str(e))) for e in spec.get("valuesFiles", [])]
+    for path in paths:
+        draft.require_own(path)
     if spec.get("ignoreMissingValuesFiles", False):
         paths = list(filter(workspace.tree.is_file, paths))
     if ref.get("kind") == "GitRepository":
-        ignore = _source_ignore(draft, root, ref, namespace, known)
         _require_in_artifact(draft, [f"{folder}/Chart.yaml", *paths], ignore)
     defaults: dict[str, Any] = {}
     for path in paths:

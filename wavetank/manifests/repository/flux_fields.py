@@ -84,7 +84,8 @@ _REQUIRED = {
     r"decryption": "provider",
     r"patches\[]": "patch",
     r"sourceRef|chartRef|(healthChecks|substituteFrom|valuesFrom)\[]": "kind name",
-    r"\w+Ref|(dependsOn|images)\[]": "name",
+    r"include\[]": "repository",
+    r"\w+Ref|repository|(dependsOn|images)\[]": "name",
 }
 _CHOICES = {
     r"Kustomization\.spec\.sourceRef\.kind": "GitRepository OCIRepository Bucket ExternalArtifact",

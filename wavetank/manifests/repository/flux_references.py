@@ -25,7 +25,10 @@ _REFERENCE_FIELDS = {
         *("spec.chart.spec.sourceRef", "spec.chartRef", "spec.dependsOn", "spec.valuesFrom"),
     ),
     "HelmChart.source.toolkit.fluxcd.io": ("spec.sourceRef",),
+    "GitRepository.source.toolkit.fluxcd.io": ("spec.include",),
 }
+_OWN_KIND_FIELDS = ("spec.dependsOn", "spec.include")
+"""The lists whose entries name objects of the same kind."""
 _REPLICATION = re.compile(r"reflect(or|ion)|replicat(or|e)|kubed\.|synator")
 _HASH_SUFFIX = re.compile(r"-[24-9bcdfghkmt]{10}$")
 
@@ -70,9 +73,11 @@ def _references_of(user: Document) -> Iterator[Reference]:
     """Yield the required references. Those with a placeholder cannot be resolved."""
     for field in () if user.get("spec.suspend", False) else _REFERENCE_FIELDS.get(user.kind, ()):
         listed = [(f"{field}[{n}]", each) for n, each in enumerate(user.each(field))]
-        single = [] if field == "spec.dependsOn" else [(field, user.part(field))]
+        single = [] if field in _OWN_KIND_FIELDS else [(field, user.part(field))]
         for path, ref in listed or single:
-            kind = user.get("kind") if field == "spec.dependsOn" else ref.get("kind")
+            if field == "spec.include":
+                path, ref = f"{path}.repository", ref.part("repository")
+            kind = user.get("kind") if field in _OWN_KIND_FIELDS else ref.get("kind")
             namespace, name = ref.get("namespace") or user.namespace, ref.get("name")
             is_required = kind and name and not ref.get("optional", False)
             if is_required and not any(map(PLACEHOLDER.search, (namespace, name))):

@@ -116,6 +116,7 @@ def chart_files(
     workspace = draft.space
     if depth > MAX_SUBCHART_DEPTH:
         raise NotRendered(f"the dependencies of {workspace.shown(folder)} form a cycle")
+    draft.require_own(folder)
     if not workspace.tree.is_file(f"{folder}/Chart.yaml"):
         raise NotRendered(f"{workspace.shown(folder)} has no Chart.yaml")
     files = {p[len(folder) + 1 :]: workspace.tree.read(p) for p in workspace.files_below(folder)}

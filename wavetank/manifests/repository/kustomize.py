@@ -276,6 +276,9 @@ class KustomizeBuild:
         text = entry
         if not (is_plugin and _is_inline_yaml(entry)):
             path = self.space.within(folder, entry)
+            if why := self.draft.copy_at(path):
+                self.left_out.append(why)
+                return ""
             if self.space.tree.is_dir(path):
                 real = self.space.tree.resolve(path)
                 self._record_if_link(folder, path)
@@ -340,6 +343,7 @@ class KustomizeBuild:
         """Copy a file. ``is_restricted``: kustomize loads it, and not a plugin."""
         if not _REMOTE_RESOURCE_URL.match(reference):
             path = self.space.within(folder, reference)
+            self.draft.require_own(path)
             if not self.space.tree.is_file(path):
                 raise NotRendered(f"{self.space.shown(path)} does not exist")
             self.files[path] = self.draft.take(path)

@@ -130,6 +130,7 @@ def require_checkout_directory(draft: ReleaseDraft, root: str, path: str) -> str
     """Return a directory of a checkout. Raises ``NotRendered`` if a fresh clone would lack it."""
     space = draft.space
     folder = space.within(root, path.lstrip("/"))
+    draft.require_own(folder)
     if space.tree.is_file(folder):
         why = NotRendered(f"its path {path} is a file", "name the directory that holds it")
     elif not space.tree.is_dir(folder):
@@ -141,6 +142,15 @@ def require_checkout_directory(draft: ReleaseDraft, root: str, path: str) -> str
         return folder
     draft.require_included(folder)
     raise why
+
+
+def has_tracked_files(space: Workspace, root: str, folder: str) -> bool:
+    """Return whether Git tracks a file below a directory, so that a fresh clone has it too."""
+    try:
+        names = space.renderer.run(("git", "--literal-pathspecs", "ls-files", "--", folder), root)
+    except NotRendered:
+        return False
+    return any(os.path.join(root, each) != folder for each in names.splitlines())  # no submodule
 
 
 def _normalize_git_url(url: str) -> str:

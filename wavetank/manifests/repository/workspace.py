@@ -132,6 +132,7 @@ class ReleaseDraft:
     - ``namespace``: that of the objects that name none, or "" if unknown.
     - ``inputs``: all that defines it, for the digest of what is skipped.
     - ``used``: the real paths of the files that it takes.
+    - ``copied``: the paths that its source fills from another one, and why those are not read.
     """
 
     space: Workspace
@@ -151,6 +152,7 @@ class ReleaseDraft:
     undefined_variables: set[str] = field(factory=set, kw_only=True)
     restricted_files: set[tuple[str, str, str]] = field(factory=set, kw_only=True)
     keeps_variables: bool = field(default=False, kw_only=True)
+    copied: dict[str, NotRendered] = field(factory=dict, kw_only=True)
 
     def take(self, path: str) -> bytes:
         """Return a file's content, and record that this release uses it."""
@@ -197,6 +199,15 @@ class ReleaseDraft:
         if self.space.excludes_title(self.name) or any(map(self.space.excludes, paths)):
             raise NotRendered("it is excluded", obstacle=UnreadReason.EXCLUDED)
 
+    def copy_at(self, path: str) -> NotRendered | None:
+        """Return why a path is not read, if its content comes from another source."""
+        return next((why for top, why in self.copied.items() if is_within(path, top)), None)
+
+    def require_own(self, path: str) -> None:
+        """Raise ``NotRendered`` if a path's content comes from another source."""
+        if why := self.copy_at(path):
+            raise why
+
     def finish(self) -> Release:
         """Return the release."""
         unread = self.unread
@@ -215,6 +226,11 @@ class ReleaseDraft:
             restricted_files=tuple(sorted(self.restricted_files)),
             keeps_variables=self.keeps_variables,
         )
+
+
+def is_within(path: str, top: str) -> bool:
+    """Return whether a path is ``top``, or below it."""
+    return Path(os.path.normpath(path)).is_relative_to(top)
 
 
 def parse_mapping(text: str, name: str) -> Document:
