@@ -486,3 +486,25 @@ def test_untracked_copy_of_an_included_source_is_read(kustomize):
 def test_change_that_adds_an_include(kustomize, capsys, entry, status, text):
     code, out = run_against_base(capsys, including(""), including(entry))
     assert code == status and text in out
+
+
+def argo_application(path, name="web"):
+    return gitops_object("Application", f"source: {{repoURL: '{URL}', path: {path}}}", name)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("is_deployed", "file", "text"),
+    [
+        (False, "argo/a.yaml", "new assumption: the definitions of Application ops/web in argo/a"),
+        (True, "argo/a/web.yaml", "argo/m.yaml:1 defines Application ops/web too, and Argo CD"),
+        (True, "argo/z.yaml", "argo/z.yaml:1 defines Application ops/web too, and Argo CD"),
+    ],
+)
+def test_second_definition_of_an_application_is_shown(capsys, is_deployed, file, text):
+    root = {"root/a.yaml": argo_application("argo, directory: {recurse: true}", "root")}
+    base = {"argo/m.yaml": argo_application("web"), "web/shop.yaml": shop()}
+    change = {file: argo_application("far"), "far/shop.yaml": shop().replace("shop", "far")}
+    code, out = run_against_base(capsys, base | (root if is_deployed else {}), change)
+    assert code == 0 and text in out
+    assert "new assumption" not in run_against_base(capsys, {}, {"notes.txt": ""})[1]

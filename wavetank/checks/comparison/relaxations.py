@@ -21,7 +21,7 @@ _MARKERS_BY_ROOT_KIND = {"chart": ("Chart.yaml",), "kustomization": KUSTOMIZATIO
 
 def find_relaxations(old: Repository, new: Repository) -> tuple[str, ...]:
     """Return a statement for each assumption that only the new version gives rise to."""
-    finders = _created_objects, _former_roots, _separated_releases, _new_samples
+    finders = _created_objects, _former_roots, _separated_releases, _new_samples, _alternatives
     return tuple(dict.fromkeys(line for find in finders for line in find(old, new)))
 
 
@@ -71,3 +71,23 @@ def _new_samples(old: Repository, new: Repository) -> Iterator[str]:
 
     for file in sorted(sample_files(new) - sample_files(old)):
         yield f"{file} is a sample, test data or a patch"
+
+
+def _alternatives(old: Repository, new: Repository) -> Iterator[str]:
+    """Yield the Flux and Argo CD objects that a plain directory now defines in several ways.
+
+    Each definition is checked. If they are applied together, the last one replaces the others.
+    """
+
+    def repeated(repository: Repository) -> set[tuple[str, tuple[str, ...]]]:
+        found: dict[tuple[str, Path], dict[str, str]] = {}
+        for release in _releases_of(repository):
+            for each in release.deployers if release.name.startswith("directory ") else ():
+                if each.get("metadata.name"):
+                    key = each.title, Path(each.place.file).parent
+                    found.setdefault(key, {})[each.text] = each.place.file
+        return {(key[0], tuple(sorted(e.values()))) for key, e in found.items() if len(e) > 1}
+
+    for title, files in sorted(repeated(new) - repeated(old)):
+        names = format_first_names(list(dict.fromkeys(files)))
+        yield f"the definitions of {title} in {names} are not applied to the same cluster"

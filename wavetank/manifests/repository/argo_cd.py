@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.manifests.documents import Document
+from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.located_yaml import ReaderWarning, SourceLocation
 from wavetank.manifests.repository.argo_cd_fields import (
@@ -42,7 +42,7 @@ from wavetank.manifests.repository.workspace import (
     matches_glob,
     merge_values,
 )
-from wavetank.manifests.unread import UnreadReason
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 IN_CLUSTER_DESTINATION = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
 
@@ -378,7 +378,9 @@ def _read_directory(draft: ReleaseDraft, folder: str, source: Document) -> Itera
     suffixes = (*MANIFEST_SUFFIXES, ".jsonnet") if has_filter else ("",)
     found: list[Document] = []
     has_code = has_match = False
-    for path, problem in workspace.tree.walk(folder, is_entered):
+    # Argo CD sorts files and subdirectories together, and the last definition of an object counts.
+    files = sorted(workspace.tree.walk(folder, is_entered), key=lambda each: each[0].split("/"))
+    for path, problem in files:
         if problem:
             raise NotRendered(f"{workspace.shown(path)}: cannot be read: {problem}")
         has_code |= path.endswith(_PLUGIN_FILE_SUFFIXES) and bool(draft.take(path))
@@ -420,7 +422,25 @@ def _read_directory(draft: ReleaseDraft, folder: str, source: Document) -> Itera
         message = f"{workspace.shown(folder)} has manifests only in subdirectories"
         fix = "set directory.recurse, or name the subdirectory"
         draft.warn(ReaderWarning(NO_MATCH_ID, place, message, fix))
+    _leave_out_replaced_applications(draft, found)
     yield from found
+
+
+def _leave_out_replaced_applications(draft: ReleaseDraft, found: list[Document]) -> None:
+    """List each Application of a directory that a later one replaces. Argo CD only warns of it."""
+    applications = [
+        each.in_namespace(draft.namespace)
+        for each in found
+        if each.kind in ("Application.argoproj.io", "ApplicationSet.argoproj.io")
+        if each.get("metadata.name")
+    ]
+    last = {each.key: each for each in applications}
+    for each in (each for each in applications if each.text != last[each.key].text):
+        other, place = last[each.key].place, evolve(each.place, release=draft.name)
+        reason = f"{other.file}:{other.line} defines {each.title} too, and Argo CD uses only that"
+        title, digest = f"file {place.file}", digest_of(each.text, reason)
+        unread = UnreadInput(title, reason, place, "rename or remove one", "", True, digest)
+        draft.unread.append(evolve(unread, obstacle=UnreadReason.EXCLUDED))
 
 
 def _require_loadable(draft: ReleaseDraft, path: str) -> None:
