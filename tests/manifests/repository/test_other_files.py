@@ -33,6 +33,8 @@ def unread_statuses(files):
         ("\0".join(HEAD), "invalid"),
         (HEAD + "a-((name))", "unavailable"),
         (HEAD + "your name", "unavailable"),
+        (HEAD + "replaced by an overlay", "unavailable"),
+        (HEAD + "PATCHED_by_ci", "unavailable"),
         (HEAD + "@name@", "unavailable"),
         (HEAD + "a\n  $LABELS\ndata: {}", "unavailable"),
         (HEAD + "a\ndata: {a: ${B}}", "unavailable"),
@@ -75,6 +77,21 @@ def test_an_encrypted_file_may_hold_a_secret_but_no_account():
     Path("secrets.yaml").write_text(LOCKED)
     assert only_finding([workload(container_with_secret_env())]).supplier == "file secrets.yaml"
     assert not only_finding([workload(pod={"serviceAccountName": "web"})]).supplier
+
+
+@pytest.mark.parametrize(
+    ("group", "name", "supplier"),
+    [
+        ("example.com", "login", "file examples/a.yaml"),
+        ("example.com", "other", ""),
+        ("monitoring.coreos.com", "login", ""),
+    ],
+)
+def test_an_operator_that_is_checked_separately_may_supply_an_object(group, name, supplier):
+    kind = "Grafana" if group == "example.com" else "ServiceMonitor"
+    resource = obj(kind, name, spec={}) | {"apiVersion": f"{group}/v1"}
+    write(as_files({"examples/a.yaml": [resource]}))
+    assert only_finding([workload(pod={"serviceAccountName": "login-sa"})]).supplier == supplier
 
 
 def test_variants_at_the_root_are_each_checked():

@@ -29,7 +29,10 @@ from wavetank.manifests.inventory.workloads import (
     split_kind_and_key,
 )
 from wavetank.manifests.releases import release_index_of
-from wavetank.manifests.repository.setup_steps import HELM_RELEASE_PSEUDO_KIND
+from wavetank.manifests.repository.setup_steps import (
+    HELM_RELEASE_PSEUDO_KIND,
+    OPERATOR_PSEUDO_KIND,
+)
 from wavetank.manifests.resource import Resource, is_placeholder
 from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -215,6 +218,7 @@ def _releases_with_same_name(manifests: Manifests, title: str, user: str) -> Ite
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
         is_same |= its_kind == HELM_RELEASE_PSEUDO_KIND and f"{name}-".startswith(f"{its_name}-")
+        is_same |= its_kind == OPERATOR_PSEUDO_KIND and _contains_name_segment(name, its_name)
         may_share_namespace = is_movable or its_namespace in (namespace, "default")
         if (is_same or has_pods) and may_share_namespace:
             yield (location.release or f"file {location.file}") if is_same else "another release"

@@ -22,7 +22,8 @@ from wavetank.manifests.located_yaml import (
     SourceLocation,
 )
 from wavetank.manifests.read import Manifests, read_documents
-from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
+from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE, OPERATOR_PSEUDO_KIND
+from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 PLACEHOLDER = re.compile(
@@ -31,6 +32,7 @@ PLACEHOLDER = re.compile(
     r"|^[A-Z]+(_[A-Z0-9]+)+$|[a-z]-[A-Z]{4,}\b|\b[A-Z]{4,}-[a-z]"
     r"|\(\(.+\)\)|\{\w*}|\[[\w -]+]|@[\w.-]+@|%[sd(]|<.+>|\.\.\.|\b_[A-Z_]+_\b|^[?*]{3}"
     r"|(?i:\b(your|insert|enter|fill)[_ ]|[_ ]here\b|\bx{3,}\b|\bx\.x\b)|\b(TODO|TBD|FIXME)\b"
+    r"|(?i:(replaced|patched|overridden|overwritten|substituted)[-_ ](by|in|later)|\bset by\b)"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
 
@@ -377,10 +379,13 @@ def _is_partial_manifest(document: Document) -> bool:
 
 
 def _supplied_object_keys(document: Document) -> Iterator[str]:
-    """Yield the keys for ``Manifests.elsewhere`` of an object, and of the Secrets it creates."""
+    """Yield the keys for ``Manifests.elsewhere`` of an object, and of what it creates."""
     yield from (document.title, f"{document.get('kind')} */{document.name}")
     for name in () if document.is_built_in else generated_secret_names(document.item):
         yield from (f"Secret {document.namespace}/{name}", f"Secret */{name}")
+    kind = document.kind
+    if not (document.is_built_in or is_gitops_kind(kind)) and may_create_pods(kind):
+        yield f"{OPERATOR_PSEUDO_KIND} {document.namespace}/{document.name}"
 
 
 def _unread_inputs_of(releases: Iterable[Release]) -> tuple[UnreadInput, ...]:

@@ -16,6 +16,9 @@ SETUP_FILE = re.compile(
 HELM_RELEASE_PSEUDO_KIND = "helm"
 """Stands for the kind of a remote chart's release, whose name prefixes those of its objects."""
 
+OPERATOR_PSEUDO_KIND = "operator"
+"""Stands for the kind of a custom resource with pods, after which its operator names objects."""
+
 _KIND_BY_KUBECTL_NAME = {
     "secret": "Secret",
     "configmap": "ConfigMap",
