@@ -508,3 +508,24 @@ def test_second_definition_of_an_application_is_shown(capsys, is_deployed, file,
     code, out = run_against_base(capsys, base | (root if is_deployed else {}), change)
     assert code == 0 and text in out
     assert "new assumption" not in run_against_base(capsys, {}, {"notes.txt": ""})[1]
+
+
+@pytest.mark.parametrize(("other", "expected"), [("cache", 0), ("queue", 1)])
+def test_unused_patch_beside_used_files_need_not_be_complete(kustomize, other, expected):
+    patch = release("values: {}").replace("name: cache", f"name: {other}")
+    files = {"cache/release.yaml": release(CHART) + OCI, "cache/test.yaml": patch}
+    found = check(files | {"prod/kustomization.yaml": "resources: [../cache/release.yaml]"})
+    assert found.count(("gitops-field-missing", "warning")) == expected
+
+
+@pytest.mark.parametrize("more", ["", "B: '${B:=b}'"])
+def test_bootstrap_that_substitutes_its_own_files(kustomize, more):
+    files = {
+        "cluster/kustomization.yaml": "resources: [all.yaml]",
+        "cluster/all.yaml": source()
+        + sync("targetNamespace: a", "app").replace("./app", "'./${APP}'")
+        + sync(f"postBuild: {{substitute: {{APP: web, {more}}}}}", "cluster"),
+        "web/shop.yaml": shop(),
+    }
+    commit_base(files)
+    assert not unread(found := read({})) and replicas(found) == [{"a/shop": 2}]

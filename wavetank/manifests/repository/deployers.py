@@ -70,7 +70,9 @@ def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Rel
     def add(release: Release, depth: int) -> None:
         known = clusters.setdefault(release.cluster, KnownObjects(space))
         known.objects |= {each.title: each for each in release.documents}
-        for each in filter(is_deployer, release.documents):
+        found = list(filter(is_deployer, release.documents))
+        # A bootstrap may deploy its own files again, and then substitute their variables.
+        for each in found if depth else sorted(found, key=_bootstrap_order):
             if (key := (release.cluster, each.key, each.part("spec").text)) not in queued:
                 queued.add(key)
                 queue.append((each, release, depth + 1))
@@ -81,6 +83,8 @@ def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Rel
     while queue:
         owner, parent, depth = entry = queue.popleft()
         known = clusters[parent.cluster]
+        if depth == 1 and _is_substituted_later(owner, known):
+            continue
         # A release may be deferred until an object that it needs is rendered, unless every queued
         # release has already been deferred.
         known.can_wait = deferrals <= len(queue)
@@ -110,6 +114,24 @@ def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Rel
         used |= draft.used
         add(evolve(draft.finish(), owner=owner), depth)
     return releases, used
+
+
+def _has_variables(document: Document) -> bool:
+    return "${" in document.part("spec").text
+
+
+def _bootstrap_order(document: Document) -> tuple[bool, bool]:
+    """Sort the objects with variables last, since the one that substitutes them is another."""
+    is_later = _has_variables(document) and document.name != "flux-system"
+    return is_later, "${" in document.get("spec.path")
+
+
+def _is_substituted_later(owner: Document, known: KnownObjects) -> bool:
+    """Return whether a Flux Kustomization deploys the object again, with its variables replaced."""
+    last = known.objects[owner.title]
+    is_redeployed = last.key == owner.key and last.place.release.startswith("Kustomization ")
+    is_edited = last.part("spec").text != owner.part("spec").text
+    return _has_variables(owner) and is_redeployed and is_edited
 
 
 def _without_deployers_or_excluded(workspace: Workspace, release: Release) -> Release:

@@ -388,6 +388,15 @@ class _RootFinder:
         release = evolve(merge_into_release(f"directory {path}", parts), is_literal=not files)
         return [RootRelease(path, (release,))] if release.documents or release.unread else []
 
+    def _holds_patches(self, folder: str) -> bool:
+        """Return whether kustomizations take files from a directory that repeats an object."""
+        files = [each for each in self.space.files if os.path.dirname(each) == folder]
+        if self.used_by_builds.isdisjoint(map(self.real, files)):
+            return False
+        found = (read_file(self.space, each).documents for each in files)
+        names = [name for each in found for name in {(d.kind, d.name) for d in each}]
+        return len(names) > len(set(names))
+
     def _read_directory(self, folder: str, files: Sequence[str]) -> list[RootRelease]:
         """Read a directory. Files that define the same objects are alternatives."""
         read = (read_file(self.space, each) for each in files)
@@ -400,7 +409,7 @@ class _RootFinder:
         is_patch = is_below_marker_dir(folder, self.input.kustomizations) or any(
             map(_PATCH_FILE_PATH.search, files)
         )
-        is_patch |= bool(_JAVA_FRAGMENT_PATH.search(folder))
+        is_patch |= bool(_JAVA_FRAGMENT_PATH.search(folder)) or self._holds_patches(folder)
         roots = []
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
