@@ -22,7 +22,8 @@ from wavetank.manifests.located_yaml import (
     SourceLocation,
 )
 from wavetank.manifests.read import Manifests, read_documents
-from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
+from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE, OPERATOR_PSEUDO_KIND
+from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 PLACEHOLDER = re.compile(
@@ -31,6 +32,7 @@ PLACEHOLDER = re.compile(
     r"|^[A-Z]+(_[A-Z0-9]+)+$|[a-z]-[A-Z]{4,}\b|\b[A-Z]{4,}-[a-z]"
     r"|\(\(.+\)\)|\{\w*}|\[[\w -]+]|@[\w.-]+@|%[sd(]|<.+>|\.\.\.|\b_[A-Z_]+_\b|^[?*]{3}"
     r"|(?i:\b(your|insert|enter|fill)[_ ]|[_ ]here\b|\bx{3,}\b|\bx\.x\b)|\b(TODO|TBD|FIXME)\b"
+    r"|(?i:(replaced|patched|overridden|overwritten|substituted)[-_ ](by|in|later)|\bset by\b)"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
 
@@ -45,6 +47,7 @@ _MAX_CRON_JOB_NAME_LENGTH = 52
 """The lowest limit on the length of a name."""
 
 _SERVER_SIDE_MERGE_MARKER = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
+_STRING_FIELD = re.compile(r"\b(env|args|command|data|stringData|labels|annotations)\b")
 _INCOMPLETE_VALUE = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
 
 
@@ -65,8 +68,10 @@ class Release:
     - ``source_warnings``: what is doubtful in its Argo CD object, or was assumed for its chart.
     - ``deployers``: its objects that stand for releases. They are not among ``documents``.
     - ``undefined_variables``: those without a default that Flux substitutes, but has no value for.
+    - ``new_hints``: what its build assumes because of a file that only the change has.
     - ``restricted_files``: a kustomization, a file that kustomize refuses to load, and the file
       with which the change under review allows that, or "".
+    - ``keeps_variables``: Flux applies it without substituting ``${NAME}``.
     """
 
     name: str
@@ -84,7 +89,9 @@ class Release:
     source_warnings: tuple[ReaderWarning, ...] = field(default=(), kw_only=True)
     deployers: tuple[Document, ...] = field(default=(), kw_only=True)
     undefined_variables: tuple[str, ...] = field(default=(), kw_only=True)
+    new_hints: tuple[str, ...] = field(default=(), kw_only=True)
     restricted_files: tuple[tuple[str, str, str], ...] = field(default=(), kw_only=True)
+    keeps_variables: bool = field(default=False, kw_only=True)
 
     @cached_property
     def digest(self) -> str:
@@ -110,6 +117,9 @@ class Release:
             ]
         else:
             values = [str(value)]
+        if self.keeps_variables and any("${" in each for each in values):
+            fix = f"Flux substitutes nothing, since {self.name} has no variables in its postBuild"
+            return evolve(invalid, obstacle=UnreadReason.FAILED, fix=fix)
         if any(map(PLACEHOLDER.search, (*values, *placeholder_keys, invalid.title))):
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
@@ -119,6 +129,10 @@ class Release:
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=VALUES_FIX_HINT)
         if self.may_be_partial:
             return evolve(invalid, obstacle=UnreadReason.FAILED, fix=PARTIAL_MANIFEST_FIX_HINT)
+        is_unquoted = isinstance(value, int | float) and _STRING_FIELD.search(location.path)
+        if is_unquoted and self.owner and self.owner.get("spec.postBuild", {}):
+            hint = 'kustomize drops the quotes of "${NAME}", so put them into the variable\'s value'
+            return evolve(invalid, message=f"{invalid.message} ({hint})")
         return invalid
 
     def as_partial(self) -> Release:
@@ -367,10 +381,13 @@ def _is_partial_manifest(document: Document) -> bool:
 
 
 def _supplied_object_keys(document: Document) -> Iterator[str]:
-    """Yield the keys for ``Manifests.elsewhere`` of an object, and of the Secrets it creates."""
+    """Yield the keys for ``Manifests.elsewhere`` of an object, and of what it creates."""
     yield from (document.title, f"{document.get('kind')} */{document.name}")
     for name in () if document.is_built_in else generated_secret_names(document.item):
         yield from (f"Secret {document.namespace}/{name}", f"Secret */{name}")
+    kind = document.kind
+    if not (document.is_built_in or is_gitops_kind(kind)) and may_create_pods(kind):
+        yield f"{OPERATOR_PSEUDO_KIND} {document.namespace}/{document.name}"
 
 
 def _unread_inputs_of(releases: Iterable[Release]) -> tuple[UnreadInput, ...]:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from hashlib import sha256
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import parse_documents
+from wavetank.manifests.repository.build_settings import BuildSetting, relies_on
 from wavetank.manifests.repository.flux_fields import MAX_RELEASE_NAME_LENGTH
 from wavetank.manifests.repository.flux_values import merge_release_values
 from wavetank.manifests.repository.helm import pull_chart, render_chart, to_yaml_bytes
@@ -21,13 +23,14 @@ from wavetank.manifests.repository.kustomize import (
     flux_kustomization_fields,
     patch_documents,
 )
-from wavetank.manifests.repository.plain_files import read_file
+from wavetank.manifests.repository.plain_files import parse_text, read_file, split_yaml_documents
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.source_ignore import SourceIgnore
 from wavetank.manifests.repository.sources import (
     KnownObjects,
     config_or_secret_data,
     defining_repository_root,
+    has_tracked_files,
     require_checkout_directory,
     resolve_git_checkout,
 )
@@ -36,8 +39,8 @@ from wavetank.manifests.repository.substitution import (
     find_malformed_variable,
     substitute_variables,
 )
-from wavetank.manifests.repository.workspace import ReleaseDraft, merge_values
-from wavetank.manifests.unread import UnreadInput
+from wavetank.manifests.repository.workspace import ReleaseDraft, is_within, merge_values
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _NOT_LOCAL_PATH = re.compile(r"(?i)/|git::|gh:|ssh://|https?://|git@|github\.com[:/]|file:///")
 _SUBSTITUTE_DISABLED_MARKER = re.compile(
@@ -50,10 +53,13 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
     draft.tool, draft.namespace = "flux", owner.get("spec.targetNamespace")
     draft.cluster = owner.get("spec.kubeConfig.secretRef.name") or draft.cluster
     rewrite = _post_build_substitution(draft, owner, known)
-    path = owner.get("spec.path")
-    root, path = _resolve_source_ref(
-        draft, owner.part("spec.sourceRef"), owner.namespace, path, known
-    )
+    ref = owner.part("spec.sourceRef")
+    root, path = _resolve_source_ref(draft, ref, owner.namespace, owner.get("spec.path"), known)
+    ignore = _read_source(draft, root, ref, owner.namespace, known)
+    top = draft.space.within(root, path)
+    copies = [why for each, why in draft.copied.items() if is_within(each, top)]
+    if copies and not draft.space.tree.is_dir(top):
+        raise copies[0]
     for pin in () if draft.space.tree.is_dir(f"{root}/{path}") else draft.pinned:
         reason = f"its path {path} is not in the work tree, and {pin.digest} was not read"
         raise NotRendered(reason, pin.fix, pin.obstacle)
@@ -66,13 +72,22 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
     for each in (e for e in edits["components"] if _NOT_LOCAL_PATH.match(str(e))):
         raise NotRendered(f"Flux needs a local, relative path for the component {each}")
     if owner.get("spec.ignoreMissingComponents", False):
-        is_dir = draft.space.tree.is_dir
-        edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
-    ref = owner.part("spec.sourceRef")
-    ignore = SourceIgnore(draft, root, _spec_ignore(ref, owner.namespace, known))
+        edits["components"] = [
+            each
+            for each in edits["components"]
+            if draft.space.tree.is_dir(f"{folder}/{each}") or draft.copy_at(f"{folder}/{each}")
+        ]
+    if ref.get("kind") == "GitRepository" and ignore.ignores_directory(folder):
+        raise _not_in_artifact_error(draft, folder, ignore)
+    if ref.get("kind") == "GitRepository" and ignore.is_linked(folder):
+        raise _link_error(draft.space.shown(folder))
     if not find_kustomization_file(draft.space, folder):
         # An ArtifactGenerator has its own exclusions, so any file may be absent from its artifact.
         paths = _scan_manifest_paths(draft, folder, ignore, ref.get("kind") != "ExternalArtifact")
+        if ref.get("kind") == "GitRepository":
+            paths = _without_links(draft, paths, ignore)
+        for why in copies:
+            draft.skip(why)
         edits["resources"] = [f"./{os.path.relpath(each, folder)}" for each in paths]
     build = KustomizeBuild(draft, folder, edits)
     if ref.get("kind") == "GitRepository":
@@ -80,29 +95,122 @@ def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjec
             _require_in_artifact(draft, sorted(build.files), ignore)
         draft.inputs += build.links
         for link in build.links:
-            reason = f"{link} needs a symbolic link, which Flux leaves out of the source's artifact"
-            draft.skip(NotRendered(reason, "refer to the link's target instead"))
+            draft.skip(_link_error(link))
     draft.add(_with_common_metadata(each, owner) for each in build.run(rewrite))
+    _require_decryption(draft, owner, build)
+    if rewrite is None and "${" in build.output:
+        # A parent Kustomization that the user did not ask to check may add postBuild.
+        patch = BuildSetting.POST_BUILD_PATCH
+        draft.keeps_variables = not relies_on(draft, build.folder, "adds postBuild to", patch)
 
 
-def _spec_ignore(ref: Document, namespace: str, known: KnownObjects) -> str:
-    """Return a source's ``spec.ignore``. A bootstrap's source may be in no rendered release."""
+def _link_error(name: str, obstacle: UnreadReason = UnreadReason.FAILED) -> NotRendered:
+    reason = f"{name} needs a symbolic link, which Flux leaves out of the source's artifact"
+    return NotRendered(reason, "refer to the link's target instead", obstacle)
+
+
+def _without_links(
+    draft: ReleaseDraft, paths: Iterator[str], ignore: SourceIgnore
+) -> Iterator[str]:
+    """Leave out the links in a path without a kustomization. Flux builds the rest."""
+    for path in paths:
+        if ignore.is_linked(path):
+            draft.skip(_link_error(draft.space.shown(path), UnreadReason.EXCLUDED))
+        else:
+            yield path
+
+
+def _require_decryption(draft: ReleaseDraft, owner: Document, build: KustomizeBuild) -> None:
+    """Flux applies nothing if a Secret is still encrypted after the build."""
+    if owner.get("spec.decryption", {}) or "\nsops:" not in build.output:
+        return
+    if relies_on(draft, build.folder, "adds decryption to", BuildSetting.DECRYPTION_PATCH):
+        return  # a parent Kustomization that the user did not ask to check may add it
+    for text in (each for each in split_yaml_documents(build.output) if "\nsops:" in each):
+        for each in parse_text(draft.place.file, text).documents:
+            mode = each.get("metadata.annotations", {}).get("kustomize.toolkit.fluxcd.io/decrypt")
+            if each.kind == "Secret" and str(mode).lower() != "disabled":
+                reason = f"Secret {each.name} is encrypted with SOPS, and Flux does not decrypt it"
+                draft.skip(NotRendered(reason, "set spec.decryption in the Kustomization"))
+
+
+def _read_source(
+    draft: ReleaseDraft, root: str, ref: Document, namespace: str, known: KnownObjects
+) -> SourceIgnore:
+    """Return what a source leaves out, and record what it includes from other sources.
+
+    A bootstrap's source may be in no rendered release.
+    """
     kind, name = ref.get("kind"), ref.get("name")
     found = known.objects.get(f"{kind} {ref.get('namespace') or namespace}/{name}")
-    patterns = {
-        each.get("spec.ignore") for each in ([found] if found else known.written(kind, name))
-    }
-    return str(patterns.pop()) if len(patterns) == 1 else ""
+    sources = [found] if found else known.written(kind, name)
+    patterns = {each.get("spec.ignore") for each in sources}
+    listed = {tuple(map(str, each.get("spec.sparseCheckout", []))) for each in sources}
+    sparse = listed.pop() if len(listed) == 1 else ()
+    if any("${" in each for each in sparse):  # a Kustomization that was not read substitutes it
+        sparse = ()
+    tree = draft.space.tree
+    for each in () if draft.pinned else sparse:  # another revision may have the directory
+        path = draft.space.within(root, _within_source(each))
+        if not (tree.is_dir(path) or tree.is_file(path)):
+            reason = f"the sparseCheckout of {kind} {name} lists {each}, which does not exist"
+            draft.inputs.append(reason)
+            raise NotRendered(reason, "correct or remove that entry")
+    ignore = SourceIgnore(draft, root, patterns.pop() if len(patterns) == 1 else "", sparse)
+    if len({str(each.get("spec.include", [])) for each in sources}) == 1:
+        for entry in sources[0].each("spec.include"):
+            _record_include(draft, ignore, sources[0], entry, known)
+    return ignore
+
+
+def _record_include(
+    draft: ReleaseDraft,
+    ignore: SourceIgnore,
+    source: Document,
+    entry: Document,
+    known: KnownObjects,
+) -> None:
+    """Record the path that an ``include`` entry fills, and whether Flux fails to copy it there."""
+    space, name, start = draft.space, entry.get("repository.name"), entry.get("fromPath")
+    end = entry.get("toPath") or name
+    if not name or "${" in start + end:
+        return
+    target = space.within(ignore.root, _within_source(end))
+    includes = f"GitRepository {source.name} includes {start or '.'} of {name}"
+    other = ReleaseDraft(space, draft.name, draft.place, inputs=[entry.text])
+    ref, problem = Document.of({"kind": "GitRepository", "name": name}, entry.place), None
+    with suppress(NotRendered):  # it is remote, or its absence is a finding
+        origin = space.within(*_resolve_source_ref(other, ref, source.namespace, start, known))
+        if not (other.pinned or space.tree.is_dir(origin) or space.tree.is_file(origin)):
+            problem = NotRendered(f"{includes}, which does not exist", "correct that fromPath")
+    is_taken = space.tree.is_dir(target) and ignore.is_checked_out(f"{target}/*")
+    if is_taken and not draft.pinned and has_tracked_files(space, ignore.root, target):
+        fix = "choose a toPath that does not exist, since Flux does not merge directories"
+        problem = NotRendered(f"{includes} as {end}, which is a directory already", fix)
+    draft.inputs += other.inputs
+    if problem:
+        draft.inputs.append(problem.reason)
+        draft.skip(problem)
+    elif not space.tree.is_dir(target):  # else the user has put a copy there
+        fix = f"copy it to {space.shown(target)}, or pass --skip-remote to check the rest"
+        obstacle = space.renderer.remote(name).obstacle
+        draft.copied[target] = NotRendered(f"{includes}, which is not read", fix, obstacle)
 
 
 def _require_in_artifact(draft: ReleaseDraft, paths: list[str], ignore: SourceIgnore) -> None:
     """Raise ``NotRendered`` for a needed file that is not in the source's artifact."""
     for path in paths:
         if draft.space.tree.is_file(path) and ignore.ignores(path):
-            reason = f"Flux leaves {draft.space.shown(path)} out of the source's artifact"
-            fix = "include it with a ! pattern in .sourceignore or the source's spec.ignore"
-            draft.inputs.append(reason)  # the release has changed, although its files have not
-            raise NotRendered(reason, fix)
+            raise _not_in_artifact_error(draft, path, ignore)
+
+
+def _not_in_artifact_error(draft: ReleaseDraft, path: str, ignore: SourceIgnore) -> NotRendered:
+    reason = f"Flux leaves {draft.space.shown(path)} out of the source's artifact"
+    fix = "include it with a ! pattern in .sourceignore or the source's spec.ignore"
+    if not ignore.is_checked_out(path):
+        fix = "add its directory to the source's spec.sparseCheckout"
+    draft.inputs.append(reason)  # the release has changed, although its files have not
+    return NotRendered(reason, fix)
 
 
 def _scan_manifest_paths(
@@ -336,15 +444,26 @@ def _resolve_release_chart(
         root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
         root, path = _resolve_source_ref(draft, ref, namespace, name, known)
+        ignore = _read_source(draft, root, ref, namespace, known)
+        if workspace.tree.is_file(file := workspace.within(root, path)) and path.endswith(".tgz"):
+            draft.take(file)
+            draft.require_included(file)
+            fix = "unpack it, or --exclude it"
+            raise NotRendered(f"its chart {path} is packaged", fix, UnreadReason.UNAVAILABLE)
         folder = require_checkout_directory(draft, root, path)
     paths = [workspace.within(root, _within_source(str(e))) for e in spec.get("valuesFiles", [])]
+    for path in paths:
+        draft.require_own(path)
     if spec.get("ignoreMissingValuesFiles", False):
         paths = list(filter(workspace.tree.is_file, paths))
     if ref.get("kind") == "GitRepository":
-        ignore = SourceIgnore(draft, root, _spec_ignore(ref, namespace, known))
         _require_in_artifact(draft, [f"{folder}/Chart.yaml", *paths], ignore)
     defaults: dict[str, Any] = {}
     for path in paths:
+        if not workspace.tree.is_file(path):
+            start = "chart" if root == folder else "source"
+            reason = f"its valuesFiles entry {os.path.relpath(path, root)} does not exist"
+            raise NotRendered(reason, f"write the path from the root of the {start}")
         draft.take(path)
         defaults = merge_values(defaults, workspace.settings(path).item.plain())
     return folder, to_yaml_bytes(defaults) if paths else b""

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document
@@ -14,6 +14,7 @@ from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.repository.contents import PLACEHOLDER, Environment, Release
 from wavetank.manifests.unread import UnreadInput
 
+REFERENCE_MISSING_ID = "flux-reference-missing"
 SETTINGS_KINDS = ("ConfigMap", "Secret")
 
 _REFERENCE_FIELDS = {
@@ -24,7 +25,10 @@ _REFERENCE_FIELDS = {
         *("spec.chart.spec.sourceRef", "spec.chartRef", "spec.dependsOn", "spec.valuesFrom"),
     ),
     "HelmChart.source.toolkit.fluxcd.io": ("spec.sourceRef",),
+    "GitRepository.source.toolkit.fluxcd.io": ("spec.include",),
 }
+_OWN_KIND_FIELDS = ("spec.dependsOn", "spec.include")
+"""The lists whose entries name objects of the same kind."""
 _REPLICATION = re.compile(r"reflect(or|ion)|replicat(or|e)|kubed\.|synator")
 _HASH_SUFFIX = re.compile(r"-[24-9bcdfghkmt]{10}$")
 
@@ -69,9 +73,11 @@ def _references_of(user: Document) -> Iterator[Reference]:
     """Yield the required references. Those with a placeholder cannot be resolved."""
     for field in () if user.get("spec.suspend", False) else _REFERENCE_FIELDS.get(user.kind, ()):
         listed = [(f"{field}[{n}]", each) for n, each in enumerate(user.each(field))]
-        single = [] if field == "spec.dependsOn" else [(field, user.part(field))]
+        single = [] if field in _OWN_KIND_FIELDS else [(field, user.part(field))]
         for path, ref in listed or single:
-            kind = user.get("kind") if field == "spec.dependsOn" else ref.get("kind")
+            if field == "spec.include":
+                path, ref = f"{path}.repository", ref.part("repository")
+            kind = user.get("kind") if field in _OWN_KIND_FIELDS else ref.get("kind")
             namespace, name = ref.get("namespace") or user.namespace, ref.get("name")
             is_required = kind and name and not ref.get("optional", False)
             if is_required and not any(map(PLACEHOLDER.search, (namespace, name))):
@@ -173,6 +179,16 @@ class FluxObjects:
                 for each in self._custom_resources
             )
         )
+
+    def is_only_in_own_path(self, ref: Reference) -> bool:
+        """Return whether nothing supplies the object but the Kustomization that needs it."""
+        own = [each for each in self.environment.releases if each.name == ref.user.title]
+        if not any(map(ref.names, _by_name(own).get(ref.name, ()))):
+            return False
+        if any(each.key == ref.user.key for release in own for each in release.deployers):
+            return False  # its previous version applies the object along with the reference
+        rest = tuple(each for each in self.environment.releases if each not in own)
+        return not FluxObjects(evolve(self.environment, releases=rest)).resolves(ref)
 
     def _is_bootstrapped(self, ref: Reference) -> bool:
         """Return whether ``flux bootstrap`` or the Flux Operator creates the object."""

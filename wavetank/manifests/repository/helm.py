@@ -47,6 +47,8 @@ _STUB_KIND = "MissingDependency"
 _REMOTE_SCHEMA_REF = re.compile(
     rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
 )
+_FILE_SCHEMA_REF = re.compile(rb'(?s)"\$ref"\s*:\s*"file:|\A(?!.*"\$id").*"\$ref"\s*:\s*"/')
+"""An absolute path is a file, unless ``$id`` gives it another base."""
 _PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
 _YAML_KEY_LINE = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
 
@@ -114,6 +116,7 @@ def chart_files(
     workspace = draft.space
     if depth > MAX_SUBCHART_DEPTH:
         raise NotRendered(f"the dependencies of {workspace.shown(folder)} form a cycle")
+    draft.require_own(folder)
     if not workspace.tree.is_file(f"{folder}/Chart.yaml"):
         raise NotRendered(f"{workspace.shown(folder)} has no Chart.yaml")
     files = {p[len(folder) + 1 :]: workspace.tree.read(p) for p in workspace.files_below(folder)}
@@ -189,9 +192,14 @@ def _locked_version(files: dict[str, bytes], name: str) -> str:
 
 
 def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
-    """Return whether a file is, or packs, a values schema for which Helm may download another."""
-    if not name.endswith(".tgz") or depth > MAX_SUBCHART_DEPTH:
+    """Return whether a file is, or packs, a values schema for which Helm may load another.
+
+    Helm must never do that: even a schema on a server can refer to any file on this machine.
+    """
+    if not name.endswith(".tgz"):
         return name.endswith("values.schema.json") and bool(_REMOTE_SCHEMA_REF.search(content))
+    if depth > MAX_SUBCHART_DEPTH:
+        return True
     with suppress(tarfile.TarError, EOFError), tarfile.open(fileobj=io.BytesIO(content)) as packed:
         for each in packed:
             file = packed.extractfile(each) if each.isfile() else None
@@ -267,8 +275,13 @@ def render_chart(
     command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
     command.append(f"--namespace={draft.namespace or current_namespace()}")
     command.append(f"--api-versions={SERVED_KINDS}")
-    if not renderer.options.download and any(has_remote_schema(*each) for each in files.items()):
+    if any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
+    schema = files.get("chart/values.schema.json", b"")
+    if _FILE_SCHEMA_REF.search(schema) and "--skip-schema-validation" not in flags:
+        name = workspace.shown(f"{folder}/values.schema.json")
+        fix = "copy that schema into its $defs"
+        draft.skip(NotRendered(f"{name} refers to a file outside the repository", fix))
     for number, content in enumerate(values):
         files[f"values-{number}.yaml"] = content
         command.append(f"--values=values-{number}.yaml")
