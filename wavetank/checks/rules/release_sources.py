@@ -37,13 +37,14 @@ def check_release_sources(environment: Environment) -> Iterator[ManifestFinding]
             if warning.id == ASSUMED_DEPENDENCY_ID:
                 about, severity = f"chart {Path(place.file).parent}", Severity.NOTE
             field = re.sub(r"\[\d+]", "", place.path)
+            subject = warning.key or warning.message  # a dependency's message has its version
             yield ManifestFinding(
                 warning.id,
                 (": ".join(filter(None, (about, place.path, warning.message))),),
                 warning.fix,
                 severity,
                 about=about,
-                subject=field if warning.id == UNKNOWN_FIELD_ID else warning.message,
+                subject=field if warning.id == UNKNOWN_FIELD_ID else subject,
                 place=place,
             )
 

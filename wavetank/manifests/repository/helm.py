@@ -183,7 +183,9 @@ def _report_assumed_dependency(
     ) + f", although Chart.lock names version {locked}" * (locked not in ("", version))
     place = evolve(dependency.place, line=dependency.item.line)
     fix = "pass --download to use the published chart"
-    draft.warn(ReaderWarning(ASSUMED_DEPENDENCY_ID, place, message, fix))
+    draft.warn(
+        ReaderWarning(ASSUMED_DEPENDENCY_ID, place, message, fix, key=dependency.get("name"))
+    )
 
 
 def _locked_version(files: dict[str, bytes], name: str) -> str:
