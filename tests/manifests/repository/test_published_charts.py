@@ -64,7 +64,7 @@ def test_the_stand_in_is_said_to_be_assumed(helm):
     assert (found.type.id, found.weight.label) == ("chart-dependency-assumed", "note")
     assert "charts/common (version 0.3.16) is assumed" in found.story[0]
     assert "Chart.lock names version 0.3.1" in found.story[0]
-    assert found.all_triggers == ("common",)
+    assert found.all_triggers == ["common"]
 
 
 @pytest.mark.parametrize(
