@@ -284,7 +284,7 @@ def _mask_all_but_stale_parts(
                 wanted.get(key),
                 [each.get(key) for each in maps],
                 found.get(key),
-                requested,
+                () if key == "annotations" else requested,  # they may describe the edit itself
                 is_status=key == "status",
             )
             for key in {**wanted, **found}

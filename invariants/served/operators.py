@@ -186,7 +186,7 @@ def operator_converges_to_fault_free_state(
         if isinstance(expected, list):
             names = {name for name, _ in expected}
             found = final_state(after, made, names) + mock_entries(after, mocks)
-            yield from describe_final_differences(expected, found)
+            yield from describe_final_differences(expected, found, plane=after)
         elif expected is not None:  # older traces store a map, without the status
             yield from _describe_differences(expected, summarize_operator_objects(after, made))
 

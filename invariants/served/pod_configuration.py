@@ -15,7 +15,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
@@ -34,7 +34,7 @@ class Usage(Enum):
 
     VARIABLE = "an environment variable"
     SUB_PATH = "a subPath mount"
-    INIT_FILE = "read by an init container"
+    INIT_CONTAINER = "read by an init container"
     REFRESHED_FILE = "a mounted file"
 
 
@@ -110,19 +110,29 @@ def outdated_values(plane: ControlPlane, started: StartData) -> Iterator[Outdate
 
 def _usage(pod: Pod, source: str, key: str) -> Usage | None:
     """Return how a pod reads a key. A file that is refreshed in any mount may be reloaded."""
-    files = []
+    usages = []
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        variables = env_references(pod, container)
-        if any(each.name == source and key in (each.entries or (key,)) for each in variables):
-            return Usage.VARIABLE
         is_init = container in pod.spec.init_containers and container.restart_policy != "Always"
+        if _is_variable(pod, container, source, key):
+            if not is_init:
+                return Usage.VARIABLE
+            usages.append(Usage.INIT_CONTAINER)
         for mount in container.rest.get("volumeMounts") or ():
             sub_path = mount.get("subPath")
             paths = _paths_in_volume(pod, mount.get("name"), source, key)
             if any(not sub_path or f"{each}/".startswith(f"{sub_path}/") for each in paths):
                 mounted = Usage.SUB_PATH if sub_path else Usage.REFRESHED_FILE
-                files.append(Usage.INIT_FILE if is_init else mounted)
-    return Usage.REFRESHED_FILE if Usage.REFRESHED_FILE in files else next(iter(files), None)
+                usages.append(Usage.INIT_CONTAINER if is_init else mounted)
+    return Usage.REFRESHED_FILE if Usage.REFRESHED_FILE in usages else next(iter(usages), None)
+
+
+def _is_variable(pod: Pod, container: Container, source: str, key: str) -> bool:
+    """Return whether a container's environment has a key. ``env`` overrides ``envFrom``."""
+    prefixes = {each.get("prefix") or "" for each in container.rest.get("envFrom") or ()}
+    own = {each.get("name") for each in container.rest.get("env") or ()}
+    is_overridden = all(prefix + key in own for prefix in prefixes)
+    references = (each for each in env_references(pod, container) if each.name == source)
+    return any(key in each.entries if each.entries else not is_overridden for each in references)
 
 
 def _paths_in_volume(pod: Pod, volume_name: str, source: str, key: str) -> Iterator[str]:

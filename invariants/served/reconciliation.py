@@ -123,7 +123,7 @@ def operator_keeps_children_up_to_date(
         kept = (
             [each for each in entries if each[0] not in deleted] for entries in (expected, found)
         )
-        yield from describe_final_differences(next(kept), next(kept), other_run)
+        yield from describe_final_differences(next(kept), next(kept), other_run, plane=after)
 
 
 @transition("served", source=CONTROLLER_FAQ_SOURCE, sees=(LeftAlone,), ghosts=(deleted_by_users,))

@@ -15,7 +15,9 @@ from itertools import takewhile
 from typing import Any
 
 from wavetank.invariants.served.final_state import DETAILS, StateEntries
+from wavetank.invariants.served.secret_values import SECRET, replace_secrets, secret_values
 from wavetank.invariants.statements import Symptom, attach_symptom, generalize_field_path
+from wavetank.model.cluster.cluster import ControlPlane
 
 ANY_VALUE = "<any value>"
 OPTIONAL_VALUE = "<any value, or none>"
@@ -28,9 +30,17 @@ _EXCERPT_LENGTH = 80
 
 
 def describe_final_differences(
-    expected: StateEntries, found: StateEntries, other_run: str = "a fault-free run"
+    expected: StateEntries,
+    found: StateEntries,
+    other_run: str = "a fault-free run",
+    *,
+    plane: ControlPlane | None = None,
 ) -> Iterator[str]:
-    """Yield one sentence for each way in which a final state differs from that of ``other_run``."""
+    """Yield one sentence for each way in which a final state differs from that of ``other_run``.
+
+    An excerpt of a long text omits the values of the Secrets in ``plane``, because a value that is
+    cut in two could not be redacted later.
+    """
     required = [entry for entry in expected if entry[1] != OPTIONAL_VALUE]
     optional = [name for name, content in expected if content == OPTIONAL_VALUE]
     pairs, missing, extra = pair_by_distance(required, found, entry_distance)
@@ -61,6 +71,9 @@ def describe_final_differences(
             elif path == "being deleted" and other:
                 line = f"{name} is still being deleted, but is not in {other_run}"
             else:
+                if plane is not None and any(map(_is_long_text, (one, other))):
+                    secrets = dict.fromkeys(secret_values(plane), SECRET)
+                    one, other = replace_secrets([one, other], secrets)
                 one, other = _excerpt_at_difference(one, other), _excerpt_at_difference(other, one)
                 line = f"{name}: {path} is {_format_value(other)} instead of {_format_value(one)}"
             kind, fields = name.partition(" ")[0], (generalize_field_path(path),)
@@ -78,9 +91,13 @@ def _format_occurrences(count: int) -> str:
     return "once" if count == 1 else f"{count} times"
 
 
+def _is_long_text(value: Any) -> bool:
+    return isinstance(value, str) and len(value) > 2 * _EXCERPT_LENGTH
+
+
 def _excerpt_at_difference(value: Any, other: Any) -> Any:
     """Cut a long text, such as a script, down to where it first differs from the other."""
-    if not (isinstance(value, str) and isinstance(other, str)) or len(value) <= 2 * _EXCERPT_LENGTH:
+    if not (_is_long_text(value) and isinstance(other, str)):
         return value
     start = max(0, len(_shared_prefix(value, other)) - _EXCERPT_LENGTH // 2)
     end = start + _EXCERPT_LENGTH

@@ -16,9 +16,10 @@ from tests.programs.operators.test_unapplied_edits import (
     verdict,
 )
 from wavetank import mock_http
+from wavetank.checks.known_findings import KnownFindings
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
-from wavetank.programs.operators.findings import undecided_edits
+from wavetank.programs.operators.findings import FindingLedger, undecided_edits
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.screening import first_run_doubts
@@ -44,6 +45,9 @@ ONE_KEY = (
 )
 MOUNT = "container['volumeMounts'] = [dict(mount, subPath=%r)]"
 INIT = "pod['initContainers'] = [dict(name='i', image='i:1', volumeMounts=[mount])]"
+INIT_VARIABLES = (
+    "pod['initContainers'] = [dict(name='i', image='i:1', envFrom=[{'configMapRef': reference}])]"
+)
 RELOADER = ALL_KEYS + "; meta['annotations'] = {%r: %r}"
 STALE_POD, RELOAD = "edit:spec.level/stale-Pod", "edit:spec.level/reload"
 
@@ -68,6 +72,15 @@ def assumptions(hunt):
         (INIT, STALE_POD),
         (INIT + "; pod['initContainers'][0]['restartPolicy'] = 'Always'", RELOAD),
         (MOUNT % "", RELOAD),
+        (INIT_VARIABLES, STALE_POD),
+        (INIT_VARIABLES + "; " + MOUNT % "", RELOAD),
+        (ALL_KEYS + "; container['env'] = [{'name': 'level', 'value': 'x'}]", "held"),
+        (RELOADER % ("configmap.reloader.stakater.com/reload", "ho.*"), "held"),
+        (
+            RELOADER % ("reloader.stakater.com/auto", "true")
+            + "; meta['annotations']['configmaps.exclude.reloader.stakater.com/reload'] = 'home'",
+            STALE_POD,
+        ),
         (MOUNT % "" + "; wanted['template']['metadata']['annotations'] = data", "held"),
         (RELOADER % ("wave.pusher.com/update-on-config-change", "true"), "held"),
         (ALL_KEYS + "; wanted['template']['metadata']['annotations'] = data", "held"),
@@ -135,6 +148,15 @@ def test_a_new_image_restarts_the_containers_of_a_bare_pod(tmp_path):
             "edit:spec.level/stale-ConfigMap",
         ),
         ("f'#{turn} ' + spec['level']", "held"),
+        (
+            "spec['level'] if turn == 1 else 'a1 ' + spec['level']",
+            "edit:spec.level/different-ConfigMap",
+        ),
+        (
+            "old['data']['v'] if old else f'{token} max={spec[\"level\"][1]}mb'",
+            "edit:spec.level/different-ConfigMap",
+        ),
+        ("old['data']['v'] if old else token + secrets.token_hex(int(spec['level'][1]))", "held"),
         ("spec['level'].upper() if turn == 1 else 'INFO'", "edit:spec.level/different-ConfigMap"),
         (
             "old['data']['v'] if old else f'{token} {spec[\"level\"]}'",
@@ -150,6 +172,40 @@ def test_a_value_that_is_neither_the_old_nor_the_new_one_does_not_pass(tmp_path,
     ensure(site, "/api/v1", "configmaps", data={{"other": "x", "v": {value}}})
     """
     assert verdict(site_hunt(tmp_path, source, level="a1"), "level") == expected
+
+
+def test_a_variable_with_a_generated_password_needs_a_restart_too(tmp_path):
+    source = PODS.replace('spec["level"]', "f'{password}@db/{spec[\"level\"]}'") % ALL_KEYS
+    source = (
+        "import secrets\npassword = old['data']['level'][:16] if old else secrets.token_hex(8)"
+        + source
+    )
+    assert verdict(site_hunt(tmp_path, source, "*", level="a1"), "level") == STALE_POD
+
+
+def test_an_annotation_that_describes_the_edit_is_no_violation(tmp_path):
+    source = """
+    cause = "updated" if site["metadata"]["generation"] > 1 else f"created with {spec['level']}"
+    meta = dict(child(site)["metadata"], annotations={"example.com/cause": cause})
+    ensure(site, "/api/v1", "configmaps", data={"level": spec["level"]}, metadata=meta)
+    """
+    hunt = site_hunt(tmp_path, source, level="a1")
+    assert verdict(hunt, "level") == "edit:spec.level/different-ConfigMap"
+
+
+@pytest.mark.parametrize("padding", [0, 200])
+def test_the_reason_of_an_accepted_finding_has_no_part_of_a_secret(tmp_path, padding):
+    source = f"""
+    password = "hunter-" * 6
+    ensure(site, "/api/v1", "secrets", stringData={{"password": password}})
+    text = f"size={{spec['size']}} {{password}}"
+    is_new(site, "configmaps", data={{"a": text + " " * {padding}}})
+    """
+    hunt = site_hunt(tmp_path, source)
+    plan = find_scenario(hunt, "size")
+    ledger = FindingLedger(KnownFindings("operator"), hunt.oracle, lambda: [plan.operations])
+    (sighting,) = ledger.sightings(plan, hunt.judged(plan, ()))
+    assert "size=1 <secret>" in sighting.description and "hunter" not in sighting.description
 
 
 def test_a_hash_in_a_pod_template_excuses_no_job(tmp_path):

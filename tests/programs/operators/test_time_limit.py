@@ -7,6 +7,7 @@ import pytest
 
 from tests.programs.operators.support import case_config
 from tests.programs.operators.test_accepted_findings import FORGETFUL, write_operator
+from tests.programs.operators.test_unapplied_edits import HOLDS_BACK, site_hunt
 from wavetank.checks.known_findings import KnownFindings
 from wavetank.programs.operators import hunt as hunt_module
 from wavetank.programs.operators.field_coverage import NOT_REACHED
@@ -88,6 +89,24 @@ def test_an_edit_that_was_not_compared_is_not_tested(tmp_path, runs, monkeypatch
     assert not result.found and "before it tested an edit" in result.doubts[0]
     assert [(e.field, e.reason) for e in result.coverage.untested_fields] == [
         ("spec.size", NOT_REACHED)
+    ]
+
+
+def test_the_limit_keeps_an_edit_that_has_been_judged_undecided(tmp_path, runs, monkeypatch):
+    hunt = site_hunt(
+        tmp_path, HOLDS_BACK % ("!=", "Updating", "waiting"), "garbagecollector", size=3
+    )
+    judged = []
+
+    def is_one_run_later():
+        if not judged and any(map(hunt.oracle.undecided_edits, hunt._order.operations)):
+            judged.append(len(runs))
+        return bool(judged) and len(runs) > judged[0]
+
+    stop_at(monkeypatch, is_one_run_later)
+    result = hunt.go(Budget(seconds=99), 0, known=NOTHING_KNOWN)
+    assert [each.id.rpartition("Site/")[2] for each in result.undecided_edits] == [
+        "edit:spec.size/refused"
     ]
 
 

@@ -76,7 +76,8 @@ class Sighting:
         kind = self.id.subject.partition("-")[2] if self.is_ignored_edit else kind
         line = next((each for each in evidence if each.startswith(kind)), "".join(evidence[:1]))
         fault = f", with the fault {self.id.fault}" if self.id.fault else ""
-        return " ".join(f"after a user {self.operation.words}{fault}: {line}".split())
+        text = self.outcome.cluster.conceal(f"after a user {self.operation.words}{fault}: {line}")
+        return " ".join(text.split())
 
 
 @define

@@ -308,7 +308,7 @@ class OperatorHunt:
     def suspicions(self) -> dict[str, str]:
         """Return the invariants that the runs of the current attempt violate, with evidence."""
         return {
-            name: "; ".join(each.cluster.evidence(name)[:1])
+            name: each.cluster.conceal("; ".join(each.cluster.evidence(name)[:1]))
             for each in reversed(self._current_runs)
             for name in each.cluster.broken
         }
@@ -462,7 +462,7 @@ class OperatorHunt:
     def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the plans that a search runs, in order."""
         try:
-            yield from self._order.attempts(seed, lambda: loop.is_out_of_time)
+            yield from self._order.attempts(seed, lambda: loop.is_out_of_time, self.begin_attempt)
         except OutOfTimeError:
             self.abandon_attempt()
 

@@ -7,10 +7,8 @@ change is an assumption of a pass instead.
 from __future__ import annotations
 
 import re
-from base64 import b64decode
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
-from contextlib import suppress
 from functools import cached_property
 from itertools import chain
 from typing import Any, NamedTuple
@@ -25,6 +23,7 @@ from wavetank.invariants.served.final_state import (
     object_name,
 )
 from wavetank.invariants.served.fresh_start import kind_of_entry, mutable_part, values_shown
+from wavetank.invariants.served.secret_values import SECRET
 from wavetank.invariants.served.state_comparison import (
     ANY_VALUE,
     OPTIONAL_VALUE,
@@ -37,8 +36,9 @@ from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.pod_restarts import PodRestarts
+from wavetank.programs.operators.random_texts import RandomTexts, decoded
 from wavetank.programs.operators.scheduled_times import unchanged_times
-from wavetank.programs.operators.secret_values import FORMER_SECRET, SECRET
+from wavetank.programs.operators.secret_values import FORMER_SECRET
 from wavetank.programs.operators.status import custom_resources_in
 from wavetank.programs.operators.unapplied_edits import UnappliedEdit
 
@@ -90,13 +90,6 @@ def _history_fields(status: Any) -> Any:
     return {key: each for key, each in kept.items() if each != {}}
 
 
-def _as_text(gap: _Gap, value: Any) -> Any:
-    if kind_of_entry(gap.name) == "Secret" and isinstance(value, str):
-        with suppress(ValueError):
-            return b64decode(value, validate=True).decode()
-    return value
-
-
 @define(slots=False)
 class PartialEdit:
     """A fault-free run that ends with an edit, which sets the ``requested`` values.
@@ -115,7 +108,11 @@ class PartialEdit:
     @cached_property
     def pods(self) -> PodRestarts:
         """What the edit has done to running pods."""
-        return PodRestarts(self.cluster, self.before, self.fresh, self.expected)
+        return PodRestarts(self.cluster, self.before, self.fresh, self.expected, self._texts)
+
+    @cached_property
+    def _texts(self) -> RandomTexts:
+        return RandomTexts(self.before, self.fresh, self.repeat)
 
     @cached_property
     def doubts(self) -> tuple[UnappliedEdit, ...]:
@@ -173,19 +170,19 @@ class PartialEdit:
             if kind in RETAINED_KINDS and edited <= before < fresh:
                 yield f"missing-{kind}", f"only a fresh start has {name}"
         for gap in self._gaps_in(pairs, mutable_part):
-            if not values_shown(_as_text(gap, gap.found), self.requested):
+            now, old = (decoded(gap.name, each) for each in (gap.found, gap.earlier))
+            has_former = isinstance(now, str) and isinstance(old, str) and bool(old) and old in now
+            if has_former or not values_shown(now, self.requested):
                 yield f"different-{kind_of_entry(gap.name)}", self._describe(gap)
-        # A file with a generated password differs between any two runs, but must show the value.
-        exact, _, _ = pair_by_distance(
-            self.fresh.final_state(is_detailed=True), self._found, entry_distance
-        )
-        for gap in self._gaps_in(exact, mutable_part):
-            texts = (_as_text(gap, each) for each in (gap.wanted, gap.earlier, gap.found))
-            new, old, now = (values_shown(each, self.requested) for each in texts)
-            if isinstance(gap.wanted, str) and new - old - now:
+        fresh_state = self.fresh.final_state(is_detailed=True)
+        exact, _, _ = pair_by_distance(fresh_state, self._found, entry_distance)
+        for name, path, _, _, found in self._gaps_in(exact, mutable_part):
+            former = self._texts.former_pattern(name, path) if isinstance(found, str) else None
+            if former and former.fullmatch(decoded(name, found)):
                 yield (
-                    f"different-{kind_of_entry(gap.name)}",
-                    f"{gap.name}: {gap.path} has the new value only in a fresh start",
+                    f"different-{kind_of_entry(name)}",
+                    f"{name}: {path} is as before, but differs in a fresh start by more than its "
+                    "random part",
                 )
         for name, path in unchanged_times(self.cluster, self.before, self.fresh, self.repeat):
             yield "time", f"{name} keeps the time in {path}, which differs in a fresh start"

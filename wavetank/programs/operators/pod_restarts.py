@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import cached_property
 from typing import Any, cast
 
@@ -17,11 +19,12 @@ from wavetank.invariants.served.pod_configuration import (
     configuration_sources,
     outdated_values,
 )
-from wavetank.invariants.served.state_comparison import count_differences
+from wavetank.invariants.served.state_comparison import ANY_VALUE, count_differences
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.quorums import owning_workloads
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.operators.cluster import OperatorCluster
+from wavetank.programs.operators.random_texts import RandomTexts
 
 _RELOADER = "reloader.stakater.com"
 _WAVE_SWITCH = "wave.pusher.com/update-on-config-change"
@@ -31,14 +34,20 @@ def _restarter(plane: ControlPlane, value: OutdatedValue) -> str:
     """Return the controller that annotations ask to restart a pod for a changed value, or ""."""
     kind, _, key = value.source.partition(" ")
     source, typed = plane.stored_object(kind, key), f"{kind.lower()}.{_RELOADER}"
+    name = key.partition("/")[2]
     marks = {} if source is None else source.metadata.annotations
     switches = [f"{_RELOADER}/auto", f"{typed}/auto"]
     switches += [f"{_RELOADER}/search"] if marks.get(f"{_RELOADER}/match") == "true" else []
     for each in (value.pod, *owning_workloads(plane, value.pod)):
         annotations = each.metadata.annotations
-        named = [name.strip() for name in annotations.get(f"{typed}/reload", "").split(",")]
-        is_asked = key.partition("/")[2] in named or "true" in map(annotations.get, switches)
-        if is_asked and marks.get(f"{_RELOADER}/ignore") != "true":
+        patterns, excluded = (
+            [part.strip() for part in annotations.get(f"{prefix}/reload", "").split(",")]
+            for prefix in (typed, f"{kind.lower()}s.exclude.{_RELOADER}")
+        )
+        is_asked = "true" in map(annotations.get, switches)
+        with suppress(re.error):
+            is_asked |= any(re.fullmatch(pattern, name) for pattern in patterns)
+        if is_asked and name not in excluded and marks.get(f"{_RELOADER}/ignore") != "true":
             return "Reloader"
         if each is not value.pod and annotations.get(_WAVE_SWITCH) == "true":
             return "Wave"
@@ -73,13 +82,14 @@ class PodRestarts:
     """The pods of a fault-free run that ends with an edit.
 
     ``before`` and ``fresh`` are the fresh starts without and with the edit. ``expected`` is the
-    final state of ``fresh``, without what differs between such runs.
+    final state of ``fresh``, without what differs between such runs; ``texts`` has that.
     """
 
     cluster: OperatorCluster
     before: OperatorCluster
     fresh: OperatorCluster
     expected: StateEntries
+    texts: RandomTexts
 
     @cached_property
     def _outdated(self) -> list[tuple[OutdatedValue, str]]:
@@ -88,11 +98,14 @@ class PodRestarts:
         started = cast(StartData, ghosts.get(configuration_at_pod_start.name, FrozenMap()))
         values = [*outdated_values(plane, started)]
         new, old = dict(self.expected), dict(self.before.final_state() if values else ())
-        return [
-            (each, _restarter(plane, each))
-            for each in values
-            if count_differences(*(_value_in(e.get(each.source), each.key) for e in (new, old)))
-        ]
+
+        def follows_edit(value: OutdatedValue) -> bool:
+            wanted, earlier = (_value_in(each.get(value.source), value.key) for each in (new, old))
+            if wanted == ANY_VALUE and self.texts.former_pattern(value.source, f"data.{value.key}"):
+                return True
+            return bool(count_differences(wanted, earlier))
+
+        return [(each, _restarter(plane, each)) for each in values if follows_edit(each)]
 
     def _is_missed(self, value: OutdatedValue) -> bool:
         """Return whether a pod should have a value, and can never get it.

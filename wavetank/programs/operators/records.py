@@ -157,6 +157,8 @@ class RunRecords:
             is_heartbeat, is_effect, is_progress = False, True, True
             self.created += [event.obj] if event.verb == "created" else []
             self._existed.add(object_name(event.obj))
+            if event.kind == "Secret":
+                self.conceal("")  # which remembers its values, in case they change
             self.versions.append((self.operator_clock(), self._operations, event.obj))
             if event.verb == "deleted" and is_deleting(event.before):
                 is_effect = False

@@ -97,6 +97,7 @@ class SearchOrder:
         self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
         self._has_upgrade = has_upgrade
         self._is_out_of_time: Callable[[], bool] = lambda: False
+        self._on_left_out: Callable[[], None] = lambda: None
         self._tried: set[PlanWithFaults] = set()
         self._without_faults: set[Operations] = set()
         self.scenarios = self._all_scenarios()
@@ -137,10 +138,16 @@ class SearchOrder:
         return any(each.what == FAILOVER.what for each in faults)
 
     def attempts(
-        self, seed: int, is_out_of_time: Callable[[], bool] = lambda: False
+        self,
+        seed: int,
+        is_out_of_time: Callable[[], bool] = lambda: False,
+        on_left_out: Callable[[], None] = lambda: None,
     ) -> Iterator[PlanWithFaults]:
-        """Yield the first scenario, then its opening faults among the others, then all the rest."""
-        self._is_out_of_time = is_out_of_time
+        """Yield the first scenario, then its opening faults among the others, then all the rest.
+
+        ``on_left_out`` is called for each plan that the screening has judged, and rejected.
+        """
+        self._is_out_of_time, self._on_left_out = is_out_of_time, on_left_out
         with suppress(_OutOfTimeError):
             yield from self._attempts(seed)
 
@@ -148,7 +155,9 @@ class SearchOrder:
         """Screen a plan, which takes runs even if it is then left out."""
         if self._is_out_of_time():
             raise _OutOfTimeError
-        return self._screening.is_usable(plan, is_scenario=is_scenario)
+        if not (is_usable := self._screening.is_usable(plan, is_scenario=is_scenario)):
+            self._on_left_out()
+        return is_usable
 
     def _attempts(self, seed: int) -> Iterator[PlanWithFaults]:
         first = self.scenarios[0]

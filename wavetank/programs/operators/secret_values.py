@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from base64 import b64decode
-from contextlib import suppress
 from typing import Any
 
-from wavetank.invariants.served.final_state import map_strings
+from wavetank.invariants.served.secret_values import SECRET, replace_secrets, secret_values
 from wavetank.programs.serve.session import Session
 
-SECRET, FORMER_SECRET = "<secret>", "<former secret>"
-MIN_SECRET_LENGTH = 6
-"""Shorter values of Secrets are not concealed, because they would match ordinary words."""
+FORMER_SECRET = "<former secret>"
 
 
 class SecretValues:
@@ -23,18 +19,6 @@ class SecretValues:
 
     def conceal(self, data: Any, former: str = SECRET) -> Any:
         """Replace the values in a text or JSON data. ``former`` is for those that are gone."""
-        current = set()
-        for secret in self._session.plane.objects("Secret"):
-            for value in secret.data.values():
-                with suppress(ValueError):
-                    current.add(b64decode(value).decode().strip())
+        current = secret_values(self._session.plane)
         self._values |= current
-        values = sorted(self._values, key=lambda each: (-len(each), each))
-
-        def conceal(text: str) -> str:
-            for each in values:
-                if len(each) >= MIN_SECRET_LENGTH:
-                    text = text.replace(each, SECRET if each in current else former)
-            return text
-
-        return map_strings(data, conceal)
+        return replace_secrets(data, {e: SECRET if e in current else former for e in self._values})

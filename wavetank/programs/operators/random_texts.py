@@ -1,0 +1,88 @@
+"""Texts with a random part, such as a configuration file with a generated password.
+
+An expectation masks such a text whole. Two runs of the same spec show which part is random, and so
+whether an edit changes the rest.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cached_property
+from itertools import takewhile
+from typing import Any
+
+from attrs import define
+
+from wavetank.invariants.served.fresh_start import kind_of_entry
+from wavetank.invariants.served.state_comparison import differences
+from wavetank.programs.operators.cluster import OperatorCluster
+
+_TOKEN = re.compile(r"[\w+/-]+=*|.")
+"""A word, which may be base64, or any other character."""
+
+
+def decoded(name: str, value: Any) -> Any:
+    """Return a value of an entry, as text if it is the base64 of a Secret."""
+    if kind_of_entry(name) == "Secret" and isinstance(value, str):
+        with suppress(ValueError):
+            return b64decode(value, validate=True).decode()
+    return value
+
+
+def _shared_start(one: list[str], other: list[str]) -> list[str]:
+    pairs = takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))
+    return [word for word, _ in pairs]
+
+
+def _common_pattern(one: str, other: str) -> str:
+    """Return a pattern for two versions of a text, with a wildcard where their lines differ."""
+    lines = one.split("\n"), other.split("\n")
+    if len(lines[0]) != len(lines[1]):
+        return "(?s:.*)"
+    patterns = []
+    for first, second in zip(*lines, strict=True):
+        words = [_TOKEN.findall(each) for each in (first, second)]
+        head = _shared_start(*words)
+        tail = _shared_start(*(each[len(head) :][::-1] for each in words))[::-1]
+        wildcard = ".*" * (first != second)
+        patterns.append(re.escape("".join(head)) + wildcard + re.escape("".join(tail)))
+    return "\n".join(patterns)
+
+
+@define(slots=False)
+class RandomTexts:
+    """The texts of the fresh starts without and with an edit. ``repeat`` runs ``before`` again."""
+
+    before: OperatorCluster
+    fresh: OperatorCluster
+    repeat: Callable[[], OperatorCluster]
+
+    @cached_property
+    def _changed(self) -> dict[tuple[str, str], tuple[Any, Any]]:
+        return self._differences_from_before(self.fresh)
+
+    @cached_property
+    def _random(self) -> dict[tuple[str, str], tuple[Any, Any]]:
+        return self._differences_from_before(self.repeat())
+
+    def _differences_from_before(
+        self, run: OperatorCluster
+    ) -> dict[tuple[str, str], tuple[Any, Any]]:
+        old = dict(self.before.final_state(is_detailed=True))
+        return {
+            (name, path): (decoded(name, earlier), decoded(name, value))
+            for name, content in run.final_state(is_detailed=True)
+            if name in old
+            for path, value, earlier in differences(content, old[name])
+            if isinstance(value, str) and isinstance(earlier, str)
+        }
+
+    def former_pattern(self, name: str, path: str) -> re.Pattern[str] | None:
+        """Return what a text matches without the edit, if that changes a part which is fixed."""
+        if (place := (name, path)) not in self._changed or place not in self._random:
+            return None
+        pattern = re.compile(_common_pattern(*self._random[place]))
+        return None if pattern.fullmatch(self._changed[place][1]) else pattern
