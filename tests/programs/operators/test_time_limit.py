@@ -7,7 +7,7 @@ import pytest
 
 from tests.programs.operators.support import case_config
 from tests.programs.operators.test_accepted_findings import FORGETFUL, write_operator
-from tests.programs.operators.test_unapplied_edits import HOLDS_BACK, site_hunt
+from tests.programs.operators.test_unapplied_edits import site_hunt
 from wavetank.checks.known_findings import KnownFindings
 from wavetank.programs.operators import hunt as hunt_module
 from wavetank.programs.operators.field_coverage import NOT_REACHED
@@ -93,9 +93,13 @@ def test_an_edit_that_was_not_compared_is_not_tested(tmp_path, runs, monkeypatch
 
 
 def test_the_limit_keeps_an_edit_that_has_been_judged_undecided(tmp_path, runs, monkeypatch):
-    hunt = site_hunt(
-        tmp_path, HOLDS_BACK % ("!=", "Updating", "waiting"), "garbagecollector", size=3
-    )
+    source = """
+    if old and spec["m"] != old["data"]["m"]:
+        return ready(False, "Updating", "waiting")
+    ensure(site, "/api/v1", "configmaps", data={key: str(spec[key]) for key in spec})
+    ready(True, "Applied")
+    """
+    hunt = site_hunt(tmp_path, source, "garbagecollector", **dict.fromkeys("abcmz", "a1"))
     judged = []
 
     def is_one_run_later():
@@ -106,7 +110,7 @@ def test_the_limit_keeps_an_edit_that_has_been_judged_undecided(tmp_path, runs, 
     stop_at(monkeypatch, is_one_run_later)
     result = hunt.go(Budget(seconds=99), 0, known=NOTHING_KNOWN)
     assert [each.id.rpartition("Site/")[2] for each in result.undecided_edits] == [
-        "edit:spec.size/refused"
+        "edit:spec.m/refused"
     ]
 
 
