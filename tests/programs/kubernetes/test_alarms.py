@@ -143,6 +143,22 @@ def test_a_hunt_plays_each_seed_with_and_without_its_variations():
 
 
 @pytest.mark.slow
+def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
+    """The controller picks an outdated pod at random, so the seed leaves it only one each time."""
+    release, model = find_release(require_control_plane()), model_named("kube")
+    if release.version != "1.34.3":
+        pytest.skip("this is a defect of 1.34.3")
+    seeds = seeds_round_robin_by_subject("daemonset-controller")
+    (seed,) = (each for each in seeds if "Pod surplus" in str(each.recipe))
+    trial, checker = trial_from_scenario(model, seed), real_component_checker(model)
+    for _ in range(5):
+        (finding,) = run_trial(trial, checker, release).findings
+        assert finding.invariant.name == "daemonset_respects_max_unavailable"
+    without_surplus = "; ".join(each for each in seed.script if not each.startswith("edit"))
+    assert not play_real_scenario(seed.recipe, without_surplus, trial.components).findings
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("invariant", DEFECTIVE)
 def test_a_defect_is_reported(invariant):
     if find_release(require_control_plane()).version != "1.34.3":
