@@ -6,7 +6,7 @@ import json
 import os
 import signal
 import site
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from time import monotonic
@@ -33,6 +33,9 @@ _RESERVED_ENV_VARS = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
 _NO_START_TIME_MESSAGE = "the program has no start time; pass one to `start` for a controlled clock"
 
 _PROC = Path("/proc")
+_STAT_PREFIX_BYTES = 256
+"""Enough of ``/proc/PID/stat`` for the longest name, the state, the parent and the group."""
+
 _RESCAN_INTERVAL_S = 0.5
 """Seconds for which the list of a group's members is reused, unless one may have forked."""
 
@@ -71,16 +74,27 @@ class _ProcessTableRow(NamedTuple):
     state: str
 
 
-def _read_proc_stats(paths: Iterator[Path]) -> Iterator[_ProcessTableRow]:
-    for path in paths:
-        with suppress(OSError, ValueError):  # the process has exited
-            state, parent, group = (path / "stat").read_bytes().rpartition(b")")[2].split()[:3]
-            yield _ProcessTableRow(int(path.name), int(parent), int(group), state.decode())
+def _read_proc_stats(folders: Iterable[str | Path]) -> Iterator[_ProcessTableRow]:
+    """Read processes or threads. Each kill reads all processes, so this avoids file objects."""
+    for folder in folders:
+        try:
+            file = os.open(f"{folder}/stat", os.O_RDONLY)
+            try:
+                head, _, tail = os.read(file, _STAT_PREFIX_BYTES).rpartition(b")")
+            finally:
+                os.close(file)
+            state, parent, group, _ = tail.split(maxsplit=3)
+        except (OSError, ValueError):  # the process has exited
+            continue
+        yield _ProcessTableRow(
+            int(head.partition(b" ")[0]), int(parent), int(group), state.decode()
+        )
 
 
 def _process_table() -> list[_ProcessTableRow]:
     if (_PROC / "self/task").is_dir():
-        return list(_read_proc_stats(each for each in _PROC.iterdir() if each.name.isdecimal()))
+        with os.scandir(_PROC) as entries:
+            return list(_read_proc_stats(each.path for each in entries if each.name.isdecimal()))
     lines = run_program("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=")
     rows = map(str.split, lines.splitlines())
     return [_ProcessTableRow(int(row[0]), int(row[1]), int(row[2]), row[3][0]) for row in rows]
@@ -122,7 +136,7 @@ class GroupThreadActivity(NamedTuple):
 def _read_thread_activity(members: Sequence[_ProcessTableRow]) -> GroupThreadActivity:
     """Read the threads. Raises ``OSError`` if a member has exited."""
     tasks = [task for each in members for task in (_PROC / f"{each.pid}/task").iterdir()]
-    is_asleep, threads = all(each.state in "SIZ" for each in _read_proc_stats(iter(tasks))), {}
+    is_asleep, threads = all(each.state in "SIZ" for each in _read_proc_stats(tasks)), {}
     for task in tasks:
         with suppress(OSError, ValueError):
             running, queued, _ = map(int, (task / "schedstat").read_bytes().split())
