@@ -21,6 +21,7 @@ from wavetank.search.scenarios.seed_corpus import Scenario
 
 pytest.importorskip("h11", reason="pip install h11")
 
+from wavetank.programs.kubernetes import findings
 from wavetank.programs.kubernetes.finding_ids import finding_id, is_instance_of, more_general_id
 from wavetank.programs.kubernetes.findings import Alarm, TrialRunner
 from wavetank.programs.kubernetes.hunt import TrialStats
@@ -113,6 +114,29 @@ def test_race_in_a_known_cluster_is_not_taken_for_a_new_trigger(
     trial = Trial(Scenario({}, ("delete_pod", "settle")), ("job-controller",))
     alarm = Alarm(cause("delete:Pod"), trial, (SimpleNamespace(release=None),))
     assert TrialRunner(Checker.of(KUBE, ()), ()).needs_its_script(alarm) is is_needed
+
+
+def test_shrinking_is_minimal_without_retrying_each_command_after_each_removal(monkeypatch):
+    needed = tuple(f"edit {number}" for number in range(10))
+    script = ("hold scheduler", *(f"wait {n}" for n in range(10)), *needed, "release")
+    played = []
+
+    def recurrences(runner, trial, cause, release, plays):
+        commands = trial.scenario.script
+        played.append(commands)
+        is_held = "hold scheduler" in commands and "release" not in commands
+        run = SimpleNamespace(commands=commands)
+        return [run] * plays if {*needed} <= {*commands} and not is_held else []
+
+    monkeypatch.setattr(TrialRunner, "_recurrences", recurrences)
+    monkeypatch.setattr(findings, "trigger_words", lambda *arguments: frozenset())
+    monkeypatch.setattr(findings, "alarm_cause", lambda run: cause())
+    trial = Trial(Scenario({}, script), ("job-controller",))
+    alarm = Alarm(cause(), trial, (SimpleNamespace(release=None),))
+    shrunk = TrialRunner(Checker.of(KUBE, ()), ()).shrink(alarm, lambda: False)
+    assert (shrunk.trial.scenario.script, shrunk.is_cut_short) == (needed, False)
+    attempts = played[:-1]  # the last call repeats the result
+    assert len({*attempts}) == len(attempts) <= 2 * len(script)
 
 
 def test_alarm_that_did_not_repeat_is_counted_for_a_later_finding():

@@ -28,6 +28,11 @@ _CLAIM_CLEANUPS = ("claim_reservation_ends_with_its_pod", "unused_claim_is_event
 
 def alarm_cause(run: RealRun) -> Cause:
     """Return the component and first symptom of a run's violation, and its catalogued bug."""
+    return evolve(unlabelled_cause(run), bug=known_bug_of(run))
+
+
+def unlabelled_cause(run: RealRun) -> Cause:
+    """Return the cause without its catalogued bug, which takes another replay to determine."""
     finding = run.findings[0]
     first = evolve(finding, evidence=finding.evidence[:1])
     (symptom,) = find_symptoms(first, run.model, run.config, run.actions, locate=_name_statement)
@@ -40,7 +45,6 @@ def alarm_cause(run: RealRun) -> Cause:
         symptom,
         component=SCHEDULER if component in SCHEDULER_PROCESS_NAMES else component,
         release=run.release.version,
-        bug=known_bug_of(run),
     )
 
 

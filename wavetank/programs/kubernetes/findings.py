@@ -21,7 +21,7 @@ from wavetank.invariants.served.final_state import (
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import CompareReleases
-from wavetank.programs.kubernetes.causes import alarm_cause
+from wavetank.programs.kubernetes.causes import alarm_cause, unlabelled_cause
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.invariants import known_bug_of
 from wavetank.programs.kubernetes.recovery import to_replayable_model_run
@@ -137,20 +137,22 @@ class TrialRunner:
         Its trigger gains no word, so that it is recognised in the trial that it came from.
         """
         cause, release = alarm.cause, alarm.runs[0].release
-        attempts, is_cut_short = 0, False
+        attempted: set[str] = set()
+        is_cut_short = False
 
         def recurrences(trial: Trial, plays: int) -> list[RealRun]:
             runs = self._recurrences(trial, cause, release, plays)
             return [run for run in runs if trigger_words(run, run.commands) <= {*cause.trigger}]
 
         def reproduce(trial: Trial) -> Trial | None:
-            nonlocal attempts
-            attempts += 1
+            if (key := trial.to_json()) in attempted:
+                return None
+            attempted.add(key)
             return trial if recurrences(trial, 1) else None
 
         def is_over() -> bool:
             nonlocal is_cut_short
-            is_cut_short = should_stop() or attempts >= MAX_SHRINK_RUNS
+            is_cut_short = should_stop() or len(attempted) >= MAX_SHRINK_RUNS
             return is_cut_short
 
         simpler = list(shrink_greedily(alarm.trial, _simpler_trials, reproduce, is_over))
@@ -205,17 +207,26 @@ class TrialRunner:
                 run = runner.runs(trial)[-1]
             except (CannotJudge, ValueError):  # or the API server rejects the simpler cluster
                 continue
-            if run.findings and evolve(alarm_cause(run), bug="") == wanted:
+            violated = run.findings[0].invariant.name if run.findings else None
+            if violated == wanted.invariant and unlabelled_cause(run) == wanted:
                 found.append(run)
         return found
 
 
 def _simpler_trials(trial: Trial) -> Iterator[tuple[Trial, str]]:
-    """Yield each trial with one thing less, and a name for that change."""
+    """Yield each trial with one thing less, and a name for that change.
+
+    Removing a command gives each later one another attempt. So that this happens once, and not
+    after each removal, a first sweep names the commands by their position alone.
+    """
     for name in trial.components[1:]:
         yield evolve(trial, components=_without_name(name, trial.components)), f"real {name}"
     if trial.in_bursts or trial.phase != INITIAL_CLOCK_OFFSET_S:
         yield evolve(trial, in_bursts=False, phase=INITIAL_CLOCK_OFFSET_S), "timing"
+    script = trial.scenario.script
+    for index in reversed(range(len(script))):
+        shorter = evolve(trial.scenario, script=script[:index] + script[index + 1 :])
+        yield evolve(trial, scenario=shorter), f"command {index}"
     for scenario, change in simpler_scenarios(trial.scenario):
         yield evolve(trial, scenario=scenario), change
 

@@ -6,7 +6,7 @@ import json
 import re
 from collections import Counter
 from collections.abc import Sequence
-from functools import cache
+from functools import cache, lru_cache
 from random import Random
 
 from attrs import evolve, frozen
@@ -94,9 +94,7 @@ class Trial:
     def cluster(self) -> GeneratedCluster:
         """Return the cluster, as the model alone would run it."""
         return (
-            build_cluster(self.scenario.recipe)
-            if self.config is None
-            else GeneratedCluster(self.config, {})
+            _cluster_of(self.scenario) if self.config is None else GeneratedCluster(self.config, {})
         )
 
     @property
@@ -121,6 +119,16 @@ class Trial:
         return cls(Scenario.from_json(line), *settings)
 
 
+def _cluster_of(scenario: Scenario) -> GeneratedCluster:
+    """Return a scenario's cluster. Planning, repeating and shrinking a trial all need the same."""
+    return _build_cached_cluster(json.dumps(scenario.recipe))
+
+
+@lru_cache(maxsize=4)
+def _build_cached_cluster(recipe: str) -> GeneratedCluster:
+    return build_cluster(json.loads(recipe))
+
+
 def subject_of(scenario: Scenario) -> str:
     """Return the subject, variant or template of a scenario's cluster, or ""."""
     recipe = scenario.recipe
@@ -139,7 +147,7 @@ def components_under_test(scenario: Scenario) -> list[str]:
 def trial_from_scenario(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
     """Return the trial of a scenario, or None if it is about nothing that can be real."""
     try:
-        present = replaceable_components(model, build_cluster(scenario.recipe).config)
+        present = replaceable_components(model, _cluster_of(scenario).config)
     except ValueError:  # the API server rejects one of the objects
         return None
     names = [name for name in components_under_test(scenario) if name in present]
@@ -157,7 +165,7 @@ def new_trial_from_seeds(
     The script is written while the model alone plays it, because phrases depend on the state.
     """
     parent, draw = random.choice([*random.choice(seeds).expanded()]), random.random()
-    cluster, prefix = build_cluster(parent.recipe), parent.script
+    cluster, prefix = _cluster_of(parent), parent.script
     if draw < 0.35 and "subject" in parent.recipe:
         cluster, prefix = random_cluster(random, subject_of(parent)), random.choice(SCRIPT_PREFIXES)
     elif draw < 0.6:
