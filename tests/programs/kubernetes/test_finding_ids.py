@@ -116,27 +116,41 @@ def test_race_in_a_known_cluster_is_not_taken_for_a_new_trigger(
     assert TrialRunner(Checker.of(KUBE, ()), ()).needs_its_script(alarm) is is_needed
 
 
-def test_shrinking_is_minimal_without_retrying_each_command_after_each_removal(monkeypatch):
-    needed = tuple(f"edit {number}" for number in range(10))
-    script = ("hold scheduler", *(f"wait {n}" for n in range(10)), *needed, "release")
-    played = []
+def shrink_script(monkeypatch, script, fails, played):
+    """Shrink an alarm that came after ``played`` commands. Return the result and the attempts."""
+    scripts = []
 
     def recurrences(runner, trial, cause, release, plays):
-        commands = trial.scenario.script
-        played.append(commands)
-        is_held = "hold scheduler" in commands and "release" not in commands
-        run = SimpleNamespace(commands=commands)
-        return [run] * plays if {*needed} <= {*commands} and not is_held else []
+        scripts.append(commands := trial.scenario.script)
+        return [SimpleNamespace(commands=commands)] * plays * fails({*commands})
 
     monkeypatch.setattr(TrialRunner, "_recurrences", recurrences)
     monkeypatch.setattr(findings, "trigger_words", lambda *arguments: frozenset())
     monkeypatch.setattr(findings, "alarm_cause", lambda run: cause())
-    trial = Trial(Scenario({}, script), ("job-controller",))
-    alarm = Alarm(cause(), trial, (SimpleNamespace(release=None),))
+    trial = Trial(Scenario({"subject": "job"}, script), ("job-controller",))
+    alarm = Alarm(cause(), trial, (SimpleNamespace(release=None, commands=script[:played]),))
     shrunk = TrialRunner(Checker.of(KUBE, ()), ()).shrink(alarm, lambda: False)
-    assert (shrunk.trial.scenario.script, shrunk.is_cut_short) == (needed, False)
-    attempts = played[:-1]  # the last call repeats the result
+    assert not shrunk.is_cut_short
+    return shrunk.trial.scenario.script, scripts[:-1]  # the last call repeats the result
+
+
+def test_shrinking_is_minimal_without_retrying_each_command_after_each_removal(monkeypatch):
+    needed = tuple(f"edit {number}" for number in range(10))
+    script = ("hold scheduler", *(f"wait {n}" for n in range(10)), *needed, "release")
+
+    def fails(commands):
+        return {*needed} <= commands and ("release" in commands or "hold scheduler" not in commands)
+
+    shrunk, attempts = shrink_script(monkeypatch, script, fails, len(script))
+    assert shrunk == needed
     assert len({*attempts}) == len(attempts) <= 2 * len(script)
+
+
+def test_shrinking_removes_the_commands_after_the_violation_at_once(monkeypatch):
+    script = ("delete_pod", *(f"wait {n}" for n in range(100)))
+    shrunk, attempts = shrink_script(monkeypatch, script, lambda it: "delete_pod" in it, 1)
+    assert shrunk == ("delete_pod",)
+    assert attempts == [("delete_pod",), ()]
 
 
 def test_alarm_that_did_not_repeat_is_counted_for_a_later_finding():

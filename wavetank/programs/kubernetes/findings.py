@@ -155,7 +155,12 @@ class TrialRunner:
             is_cut_short = should_stop() or len(attempted) >= MAX_SHRINK_RUNS
             return is_cut_short
 
-        simpler = list(shrink_greedily(alarm.trial, _simpler_trials, reproduce, is_over))
+        def candidates(trial: Trial) -> Iterator[tuple[Trial, str]]:
+            if trial is alarm.trial and (played := _without_unplayed_commands(alarm)):
+                yield played, "unplayed commands"
+            yield from _simpler_trials(trial)
+
+        simpler = list(shrink_greedily(alarm.trial, candidates, reproduce, is_over))
         while simpler:  # a simplification may have succeeded by chance
             again = recurrences(simpler[-1], REPEATS)
             if len(again) >= max(MIN_REPEATS, len(alarm.runs) - 1):
@@ -211,6 +216,14 @@ class TrialRunner:
             if violated == wanted.invariant and unlabelled_cause(run) == wanted:
                 found.append(run)
         return found
+
+
+def _without_unplayed_commands(alarm: Alarm) -> Trial | None:
+    """Return an alarm's trial without the commands after the violation, or None if it has none."""
+    trial, script = alarm.trial, alarm.trial.scenario.script
+    played = max(len(run.commands) for run in alarm.runs) - trial.cluster().config.warm_up
+    shorter = evolve(trial.scenario, script=script[: max(played, 0)])
+    return evolve(trial, scenario=shorter) if shorter.script != script else None
 
 
 def _simpler_trials(trial: Trial) -> Iterator[tuple[Trial, str]]:
