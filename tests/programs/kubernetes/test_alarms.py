@@ -159,6 +159,18 @@ def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
 
 
 @pytest.mark.slow
+def test_a_seed_resyncs_a_service_without_ports_until_an_endpoint_is_duplicated():
+    """Each sync packs the slices in a random order, so one sync shows it only sometimes."""
+    release, model = find_release(require_control_plane()), model_named("kube")
+    if release.version != "1.34.3":
+        pytest.skip("this is a defect of 1.34.3")
+    seeds = seeds_round_robin_by_subject("endpointslice-controller")
+    (seed,) = (each for each in seeds if each.script.count("lose_readiness") == 8)
+    run = run_trial(trial_from_scenario(model, seed), real_component_checker(model), release)
+    assert [e.invariant.name for e in run.findings] == ["endpointslices_have_no_duplicate_address"]
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("invariant", DEFECTIVE)
 def test_a_defect_is_reported(invariant):
     if find_release(require_control_plane()).version != "1.34.3":
