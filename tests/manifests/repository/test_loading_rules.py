@@ -111,7 +111,7 @@ def test_path_must_be_a_directory():
     assert "is a file" in reasons(WEB | flux("web/shop.yaml"))
 
 
-def test_packaged_chart_in_git_is_not_refused():
+def test_packaged_chart_in_git_is_not_refused(helm):
     found = read(helm_release("chart: web-1.0.0.tgz") | {"web-1.0.0.tgz": ""})
     assert [each.reason for each in found.unread] == ["its chart web-1.0.0.tgz is packaged"]
     assert found.unread[0].obstacle.value == "unavailable"
