@@ -196,7 +196,7 @@ def _locked_version(files: dict[str, bytes], name: str) -> str:
 def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
     """Return whether a file is, or packs, a values schema for which Helm may load another.
 
-    Helm must never do that: even a schema on a server can refer to any file on this machine.
+    No reference is followed, because ``check`` reads nothing outside the repository.
     """
     if not name.endswith(".tgz"):
         return name.endswith("values.schema.json") and bool(_REMOTE_SCHEMA_REF.search(content))
