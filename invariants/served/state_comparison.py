@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from itertools import takewhile
 from typing import Any
@@ -99,7 +99,7 @@ def _excerpt_at_difference(value: Any, other: Any) -> Any:
     """Cut a long text, such as a script, down to where it first differs from the other."""
     if not (_is_long_text(value) and isinstance(other, str)):
         return value
-    start = max(0, len(_shared_prefix(value, other)) - _EXCERPT_LENGTH // 2)
+    start = max(0, len(shared_prefix(value, other)) - _EXCERPT_LENGTH // 2)
     end = start + _EXCERPT_LENGTH
     return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
 
@@ -190,7 +190,7 @@ def widen_expectation(expected: StateEntries, found: StateEntries) -> StateEntri
     def distance_within_kind(one: Sequence[Any], other: Sequence[Any]) -> int | None:
         if one[0].partition(" ")[0] != other[0].partition(" ")[0]:
             return None
-        shared = _shared_prefix(one[0], other[0])
+        shared = shared_prefix(one[0], other[0])
         unshared_words = len(re.findall(r"[-/.]", one[0][len(shared) :]))
         return 1 + count_differences(one[1], other[1]) + unshared_words
 
@@ -217,14 +217,15 @@ def widen_status_expectation(expected: StateEntries, found: StateEntries) -> Sta
     ]
 
 
-def _shared_prefix(one: str, other: str) -> str:
+def shared_prefix(one: Iterable[str], other: Iterable[str]) -> str:
+    """Return the letters or words with which both begin, as one text."""
     pairs = takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))
-    return "".join(letter for letter, _ in pairs)
+    return "".join(part for part, _ in pairs)
 
 
 def _common_name_glob(one: str, other: str) -> str:
     """Return the leading words that two names share, followed by ``*``."""
-    return re.sub(r"[a-z\d]*$", "", _shared_prefix(one, other), count=1) + "*"
+    return re.sub(r"[a-z\d]*$", "", shared_prefix(one, other), count=1) + "*"
 
 
 def _widen_value(expected: Any, found: Any) -> Any:

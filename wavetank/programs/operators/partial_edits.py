@@ -6,7 +6,6 @@ change is an assumption of a pass instead.
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from functools import cached_property
@@ -39,6 +38,7 @@ from wavetank.programs.operators.pod_restarts import PodRestarts
 from wavetank.programs.operators.random_texts import RandomTexts, decoded
 from wavetank.programs.operators.scheduled_times import unchanged_times
 from wavetank.programs.operators.secret_values import FORMER_SECRET
+from wavetank.programs.operators.spec_edits import without_indexes
 from wavetank.programs.operators.status import custom_resources_in
 from wavetank.programs.operators.unapplied_edits import UnappliedEdit
 
@@ -59,14 +59,11 @@ class _Gap(NamedTuple):
 
 
 def _gaps(name: str, wanted: Any, earlier: Any, found: Any) -> Iterator[_Gap]:
-    def place(path: str) -> str:
-        return re.sub(r"\[\d+]", "[]", path)
-
     wanted, earlier, found = map(_with_conditions_by_type, (wanted, earlier, found))
-    effects = [*differences(wanted, earlier)]
+    effects = [(without_indexes(path), new, old) for path, new, old in differences(wanted, earlier)]
     for path, new, now in differences(wanted, found):
-        olds = [old for other, value, old in effects if (place(other), value) == (place(path), new)]
-        if olds:
+        change = without_indexes(path), new
+        if olds := [old for place, value, old in effects if (place, value) == change]:
             yield _Gap(name, path, new, now if now in olds else olds[0], now)
 
 
@@ -112,7 +109,7 @@ class PartialEdit:
 
     @cached_property
     def _texts(self) -> RandomTexts:
-        return RandomTexts(self.before, self.fresh, self.repeat)
+        return RandomTexts(self._earlier, self.fresh.final_state(is_detailed=True), self.repeat)
 
     @cached_property
     def doubts(self) -> tuple[UnappliedEdit, ...]:
@@ -174,8 +171,7 @@ class PartialEdit:
             has_former = isinstance(now, str) and isinstance(old, str) and bool(old) and old in now
             if has_former or not values_shown(now, self.requested):
                 yield f"different-{kind_of_entry(gap.name)}", self._describe(gap)
-        fresh_state = self.fresh.final_state(is_detailed=True)
-        exact, _, _ = pair_by_distance(fresh_state, self._found, entry_distance)
+        exact, _, _ = pair_by_distance(self._texts.fresh, self._found, entry_distance)
         for name, path, _, _, found in self._gaps_in(exact, mutable_part):
             former = self._texts.former_pattern(name, path) if isinstance(found, str) else None
             if former and former.fullmatch(decoded(name, found)):

@@ -96,8 +96,8 @@ class PodRestarts:
         """The values that the edit changes, and pods have not started with; who restarts those."""
         plane, ghosts = self.cluster.session.plane, self.cluster.session.run.readings.ghosts
         started = cast(StartData, ghosts.get(configuration_at_pod_start.name, FrozenMap()))
-        values = [*outdated_values(plane, started)]
-        new, old = dict(self.expected), dict(self.before.final_state() if values else ())
+        values = outdated_values(plane, started)
+        new, old = dict(self.expected), self.texts.earlier
 
         def follows_edit(value: OutdatedValue) -> bool:
             wanted, earlier = (_value_in(each.get(value.source), value.key) for each in (new, old))

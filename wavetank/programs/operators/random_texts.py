@@ -11,13 +11,13 @@ from base64 import b64decode
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
-from itertools import takewhile
 from typing import Any
 
 from attrs import define
 
+from wavetank.invariants.served.final_state import StateEntries
 from wavetank.invariants.served.fresh_start import kind_of_entry
-from wavetank.invariants.served.state_comparison import differences
+from wavetank.invariants.served.state_comparison import differences, shared_prefix
 from wavetank.programs.operators.cluster import OperatorCluster
 
 _TOKEN = re.compile(r"[\w+/-]+=*|.")
@@ -32,11 +32,6 @@ def decoded(name: str, value: Any) -> Any:
     return value
 
 
-def _shared_start(one: list[str], other: list[str]) -> list[str]:
-    pairs = takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))
-    return [word for word, _ in pairs]
-
-
 def _common_pattern(one: str, other: str) -> str:
     """Return a pattern for two versions of a text, with a wildcard where their lines differ."""
     lines = one.split("\n"), other.split("\n")
@@ -44,40 +39,43 @@ def _common_pattern(one: str, other: str) -> str:
         return "(?s:.*)"
     patterns = []
     for first, second in zip(*lines, strict=True):
-        words = [_TOKEN.findall(each) for each in (first, second)]
-        head = _shared_start(*words)
-        tail = _shared_start(*(each[len(head) :][::-1] for each in words))[::-1]
-        wildcard = ".*" * (first != second)
-        patterns.append(re.escape("".join(head)) + wildcard + re.escape("".join(tail)))
+        head = shared_prefix(*map(_TOKEN.findall, (first, second)))
+        backwards = (
+            [e[::-1] for e in _TOKEN.findall(line, len(head))][::-1] for line in (first, second)
+        )
+        tail = shared_prefix(*backwards)[::-1]
+        patterns.append(re.escape(head) + ".*" * (first != second) + re.escape(tail))
     return "\n".join(patterns)
 
 
 @define(slots=False)
 class RandomTexts:
-    """The texts of the fresh starts without and with an edit. ``repeat`` runs ``before`` again."""
+    """The texts of two fresh starts: ``earlier`` without an edit, ``fresh`` with it.
 
-    before: OperatorCluster
-    fresh: OperatorCluster
+    ``repeat`` runs the one without the edit again.
+    """
+
+    earlier: dict[str, Any]
+    fresh: StateEntries
     repeat: Callable[[], OperatorCluster]
 
     @cached_property
     def _changed(self) -> dict[tuple[str, str], tuple[Any, Any]]:
-        return self._differences_from_before(self.fresh)
+        return self._differences_from_earlier(self.fresh)
 
     @cached_property
     def _random(self) -> dict[tuple[str, str], tuple[Any, Any]]:
-        return self._differences_from_before(self.repeat())
+        return self._differences_from_earlier(self.repeat().final_state(is_detailed=True))
 
-    def _differences_from_before(
-        self, run: OperatorCluster
+    def _differences_from_earlier(
+        self, state: StateEntries
     ) -> dict[tuple[str, str], tuple[Any, Any]]:
-        old = dict(self.before.final_state(is_detailed=True))
         return {
-            (name, path): (decoded(name, earlier), decoded(name, value))
-            for name, content in run.final_state(is_detailed=True)
-            if name in old
-            for path, value, earlier in differences(content, old[name])
-            if isinstance(value, str) and isinstance(earlier, str)
+            (name, path): (decoded(name, old), decoded(name, value))
+            for name, content in state
+            if name in self.earlier
+            for path, value, old in differences(content, self.earlier[name])
+            if isinstance(value, str) and isinstance(old, str)
         }
 
     def former_pattern(self, name: str, path: str) -> re.Pattern[str] | None:

@@ -92,7 +92,8 @@ class RunRecords:
         self.statuses: list[CustomResource] = []
         self.versions: list[tuple[float, int, Any]] = []
         self.creation_handlers: tuple[str, ...] = ()
-        self.conceal = SecretValues(session).conceal
+        self._secrets = SecretValues(session)
+        self.conceal = self._secrets.conceal
         self.failures = OperatorFailures(clock, self.conceal)
         self.rejected: dict[UserOperation, tuple[int, str]] = {}
         self.writes: list[float] = []
@@ -158,7 +159,7 @@ class RunRecords:
             self.created += [event.obj] if event.verb == "created" else []
             self._existed.add(object_name(event.obj))
             if event.kind == "Secret":
-                self.conceal("")  # which remembers its values, in case they change
+                self._secrets.remember()
             self.versions.append((self.operator_clock(), self._operations, event.obj))
             if event.verb == "deleted" and is_deleting(event.before):
                 is_effect = False
@@ -170,7 +171,8 @@ class RunRecords:
                 is_effect = not is_kopf_bookkeeping(
                     [c for c in changes if c[0] != "metadata.finalizers"]
                 )
-                shown = [(path, old, self.conceal(new)) for path, old, new in changes]
+                values = self.conceal([new for _, _, new in changes])
+                shown = [(path, old, e) for (path, old, _), e in zip(changes, values, strict=True)]
                 description = describe_changes(event.kind, shown)
                 is_status = all(
                     p.startswith("status.") and not is_kopf_state_field(p) for p, *_ in changes
