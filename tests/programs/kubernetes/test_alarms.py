@@ -142,12 +142,16 @@ def test_a_hunt_plays_each_seed_with_and_without_its_variations():
     assert len(forms) > len(seeds_for_real_components())
 
 
+def require_defective_release():
+    if (release := find_release(require_control_plane())).version != "1.34.3":
+        pytest.skip("this is a defect of 1.34.3")
+    return release
+
+
 @pytest.mark.slow
 def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
     """The controller picks an outdated pod at random, so the seed leaves it only one each time."""
-    release, model = find_release(require_control_plane()), model_named("kube")
-    if release.version != "1.34.3":
-        pytest.skip("this is a defect of 1.34.3")
+    release, model = require_defective_release(), model_named("kube")
     seeds = seeds_round_robin_by_subject("daemonset-controller")
     (seed,) = (each for each in seeds if "Pod surplus" in str(each.recipe))
     trial, checker = trial_from_scenario(model, seed), real_component_checker(model)
@@ -161,9 +165,7 @@ def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
 @pytest.mark.slow
 def test_a_seed_resyncs_a_service_without_ports_until_an_endpoint_is_duplicated():
     """Each sync packs the slices in a random order, so one sync shows it only sometimes."""
-    release, model = find_release(require_control_plane()), model_named("kube")
-    if release.version != "1.34.3":
-        pytest.skip("this is a defect of 1.34.3")
+    release, model = require_defective_release(), model_named("kube")
     seeds = seeds_round_robin_by_subject("endpointslice-controller")
     (seed,) = (each for each in seeds if each.script.count("lose_readiness") == 8)
     run = run_trial(trial_from_scenario(model, seed), real_component_checker(model), release)
@@ -173,8 +175,7 @@ def test_a_seed_resyncs_a_service_without_ports_until_an_endpoint_is_duplicated(
 @pytest.mark.slow
 @pytest.mark.parametrize("invariant", DEFECTIVE)
 def test_a_defect_is_reported(invariant):
-    if find_release(require_control_plane()).version != "1.34.3":
-        pytest.skip("these are defects of 1.34.3")
+    require_defective_release()
     assert invariant in [
         each.invariant.name for each in play_real_scenario(*DEFECTIVE[invariant]).findings
     ]
