@@ -26,6 +26,7 @@ from wavetank.stateful.options.mistakes import check_function
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.options.shadowed import is_shadowed, read_option
 from wavetank.stateful.statistics import NothingTested, describe_plain_run
+from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, show_pass_warnings
 from wavetank.stateful.traces.machine_traces import build_plain_test_trace, observe_plain_test
 
 _FACTORY_KEY = pytest.StashKey["SimulationFactory"]()
@@ -62,6 +63,7 @@ class SimulationFactory(ExitStack):
         if is_built_in := machine.__module__.startswith("wavetank."):
             options = {"start_converged": True, "faults": {}} | options
         body = {"fair_time": True, "__module__": self._module, **options}
+        body[PLAIN_TEST_ATTRIBUTE] = self._title, self._function
         if not is_shadowed(machine, "vary"):
             body.setdefault("vary", ())
         if not is_shadowed(machine, "check_model") and machine.check_model is None:
@@ -91,6 +93,7 @@ class SimulationFactory(ExitStack):
                 end_run(execution)
             if scripted := read_option(type(machine), "behaviours"):
                 warn_of_unused_behaviours(self._title, scripted, images_used_by(execution.run))
+            show_pass_warnings(type(machine))
 
     def describe(self) -> list[str]:
         """Return the summary of a pass: a line for each cluster."""

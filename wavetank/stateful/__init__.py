@@ -44,6 +44,7 @@ from wavetank.stateful.options.behaviours import UnusedBehaviourWarning
 from wavetank.stateful.options.own_invariants import within_seconds
 from wavetank.stateful.options.request_claims import requests_succeed
 from wavetank.stateful.options.subjects import for_each
+from wavetank.stateful.support.pass_warnings import WeakPassWarning
 
 __all__ = [
     "ClusterMachine",
@@ -57,6 +58,7 @@ __all__ = [
     "RaftMachine",
     "RejectedRequestWarning",
     "UnusedBehaviourWarning",
+    "WeakPassWarning",
     "for_each",
     "requests_succeed",
     "within_seconds",

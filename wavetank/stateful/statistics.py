@@ -34,6 +34,7 @@ from wavetank.stateful.options.filters import (
 from wavetank.stateful.options.setup import MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.subjects import Selection, format_names
+from wavetank.stateful.support.pass_warnings import causes_of, show_pass_warnings
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
@@ -84,6 +85,7 @@ class MachineTotals:
     - ``cluster``: which cluster ran.
     - ``selections``: the subjects of each invariant that has some.
     - ``queries``: whether each query in the user's code ever returned an object.
+    - ``warnings``: the causes of the warnings that a pass gets.
     """
 
     machine: str
@@ -121,6 +123,7 @@ class MachineTotals:
     reduction: tuple[str, ...] = ()
     defers_built_ins: bool = False
     unrecovered: Counter[str] = field(factory=Counter)
+    warnings: set[str] = field(factory=set)
 
     def without_counts(self) -> MachineTotals:
         """Return totals of the same machine in which no timeline has been counted."""
@@ -159,6 +162,7 @@ class MachineTotals:
         add_matches(self.queries, other.queries)
         self.used_images |= other.used_images
         self.unrecovered += other.unrecovered
+        self.warnings |= other.warnings
 
     def describe(self, *, is_verbose: bool = False) -> list[str]:
         """Return the summary line, and then the details and notes."""
@@ -319,6 +323,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             assumptions=_unvaried_assumptions(setup),
             cluster=describe_cluster_source(machine, setup),
             defers_built_ins=setup.defers_built_ins,
+            warnings=causes_of(machine),
         )
     return _totals[machine]
 
@@ -409,10 +414,15 @@ def reset_totals(machine: type[Any]) -> None:
 
 
 def raise_if_nothing_tested(machine: type[Any] | None = None) -> None:
-    """Raise :class:`NothingTested` for one machine class, or for any with totals."""
+    """Raise :class:`NothingTested` for one machine class, or for any with totals.
+
+    Otherwise show the warnings of its pass.
+    """
     for each, totals in _totals.items():
         if machine in (each, None):
             totals.raise_if_nothing_tested()
+            if not totals.has_failed:
+                show_pass_warnings(each)
 
 
 def pop_totals() -> list[MachineTotals]:
