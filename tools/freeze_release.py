@@ -41,6 +41,20 @@ RECORDED = (
 )
 """The commands whose files are kept."""
 
+PRINT_KEYS = """
+import json, stored_machines
+from hypothesis.internal.reflection import function_digest
+from hypothesis.stateful import get_state_machine_test
+print(json.dumps({
+    name: {
+        "digest": function_digest(each).hex(),
+        "key": function_digest(get_state_machine_test(each).hypothesis.inner_test).hex(),
+    }
+    for name, each in vars(stored_machines).items()
+    if hasattr(each, "TestCase") and each.__module__ == "stored_machines"
+}))
+"""
+
 
 def wavetank(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run a command of the release, and stop unless it gives a verdict."""
@@ -114,6 +128,23 @@ def record_machines(folder: Path, previous: Path) -> None:
         sys.exit(f"the machines in {folder} saved no trace")
 
 
+def record_database(folder: Path, previous: Path) -> None:
+    """Run the machines of the previous release's example database, and keep what they store.
+
+    Hypothesis derives a database key from a machine's digest and from its own source. Both are
+    recorded, so that a test can move the examples to the keys of another Hypothesis.
+    """
+    stored = shutil.ignore_patterns("*.json", "__pycache__", "examples", "traces")
+    shutil.copytree(previous, folder, ignore=stored, dirs_exist_ok=True)
+    with TemporaryDirectory() as copy:
+        shutil.copytree(folder, copy, dirs_exist_ok=True)
+        command = [sys.executable, "-m", "pytest", "stored_machines.py", "-o", "tank_fix_seconds=0"]
+        subprocess.run([*command, f"--tank-save={folder}/traces"], cwd=copy, capture_output=True)
+        shutil.copytree(Path(copy, ".hypothesis", "examples"), folder / "examples")
+        keys = subprocess.check_output([sys.executable, "-c", PRINT_KEYS], cwd=copy)
+    write_table(folder / "keys.json", json.loads(keys))
+
+
 def checkpoints(folder: Path, previous: Path) -> Iterator[tuple[str, Any]]:
     """Interrupt each search, and yield its counts then and after it is resumed in a copy."""
     for name, old in json.loads((previous / "checkpoints.json").read_text()).items():
@@ -170,6 +201,7 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     for command in RECORDED:
         wavetank(folder, *shlex.split(command.format(python=shlex.quote(sys.executable))))
     record_machines(folder / "machine_traces", previous / "machine_traces")
+    record_database(folder / "example_database", previous / "example_database")
     write_table(folder / "checkpoints.json", dict(checkpoints(folder, previous)))
     write_table(folder / "json_outputs.json", list(json_outputs(folder, previous)))
 

@@ -8,7 +8,8 @@ FIRST = Path(__file__).parent / "releases" / "07ac9cd9"
 SECOND = Path(__file__).parent / "releases" / "c07ea808"
 THIRD = Path(__file__).parent / "releases" / "3644b9e3"
 FOURTH = Path(__file__).parent / "releases" / "caa8cdb3"
-RELEASES = (FIRST, SECOND, THIRD, FOURTH)
+FIFTH = Path(__file__).parent / "releases" / "30674355"
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""

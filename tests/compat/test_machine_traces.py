@@ -4,14 +4,23 @@ import json
 
 import pytest
 
-from tests.compat.fixtures import FOURTH, THIRD, label
+from tests.compat.fixtures import FIFTH, FOURTH, THIRD, label
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release, last", [(THIRD, 2), (FOURTH, 1)], ids=label)
+@pytest.mark.parametrize("release, last", [(THIRD, 2), (FOURTH, 1), (FIFTH, 1)], ids=label)
 def test_traces_of_machines_reproduce_their_violations(release, last, wavetank):
     folder = release / "machine_traces"
     traces = sorted(map(str, folder.glob("*.json")))
     done = wavetank("replay", *traces, "--json", "--with", f"{folder}/saved_machines.py")
     results = map(json.loads, done.stdout.splitlines())
     assert [(each["outcome"], each["step"]) for each in results] == [("same", 3), ("same", last)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release, count", [(FOURTH, 5), (FIFTH, 8)], ids=label)
+def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, count, wavetank):
+    folder = release / "example_database"
+    traces = sorted(map(str, folder.glob("traces/*.json")))
+    done = wavetank("replay", *traces, "--json", "--with", f"{folder}/stored_machines.py")
+    assert [json.loads(line)["outcome"] for line in done.stdout.splitlines()] == ["same"] * count

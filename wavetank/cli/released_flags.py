@@ -119,11 +119,18 @@ _ADDED_IN_FOURTH = {  # caa8cdb3
     "serve": "as-is allow-host fault-client",
 }
 _FOURTH = {name: f"{_THIRD.get(name, '')} {added}" for name, added in _ADDED_IN_FOURTH.items()}
+_ADDED_IN_FIFTH = {  # 30674355
+    "check": "no-timelines write-accepted",
+    "explore": "no-tables",
+    "hunt": "config accept write-accepted",
+    "show": "get step",
+}
+_FIFTH = {name: f"{(_THIRD | _FOURTH)[name]} {added}" for name, added in _ADDED_IN_FIFTH.items()}
 
 
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
-    for release in (_SECOND, _FIRST, _THIRD, _FOURTH):  # later ones kept the earlier meanings
+    for release in (_SECOND, _FIRST, _THIRD, _FOURTH, _FIFTH):  # later ones kept earlier meanings
         flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:
