@@ -15,7 +15,7 @@ from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-TRACE_VERSION = 7
+TRACE_VERSION = 8
 """The format of new traces.
 
 Format 6 lacks durations, the lag of endpoints, node pool operations, plain tests, and a failure's
