@@ -98,8 +98,7 @@ class Container:
     - ``ports``: the ports that it listens on.
     - ``readiness_probe``: decides whether it may receive requests; if None, it may once it runs.
     - ``liveness_probe``: decides whether it must be restarted.
-    - ``restart_policy``: "Always" makes an init container a sidecar. Otherwise the pod's policy
-      applies: overriding it for one container is not modelled.
+    - ``restart_policy``: overrides the pod's policy. "Always" makes an init container a sidecar.
     """
 
     IMPLIED: ClassVar[Any] = staticmethod(_container_defaults)
@@ -192,6 +191,25 @@ class PodSpec:
     resources: ResourceRequirements | None = None
     overhead: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     rest: UntypedFields = NO_UNTYPED_FIELDS
+
+
+def restart_policy_of(spec: PodSpec, name: str, exit_code: int | None = None) -> str:
+    """Return the restart policy of the container with this name: its own, or else the pod's.
+
+    It is Always for an exit code that one of its ``restartPolicyRules`` matches. Models
+    ``ContainerShouldRestart`` (pkg/api/v1/pod/util.go). ``RestartAllContainers`` restarts only this
+    container.
+    """
+    for container in (*spec.containers, *spec.init_containers):
+        if container.restart_policy and container.name == name:
+            rules = () if exit_code is None else container.rest.get("restartPolicyRules") or ()
+            matches = any(
+                (exit_code in (codes.get("values") or ())) == (codes.get("operator") == "In")
+                for rule in rules
+                if (codes := rule.get("exitCodes"))
+            )
+            return "Always" if matches else container.restart_policy
+    return spec.restart_policy
 
 
 READY = "Ready"

@@ -19,7 +19,7 @@ from wavetank.model.api.job_selector import validate_generated_selector
 from wavetank.model.api.json_mapping import UntypedFields, to_camel_case
 from wavetank.model.api.node import Node
 from wavetank.model.api.placement_validation import validate_toleration
-from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec, restart_policy_of
 from wavetank.model.api.selectors import Toleration, matches
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
@@ -175,14 +175,12 @@ def validate_pod_status_update(old: Pod, new: Pod) -> Iterator[Cause]:
     old_qos, new_qos = old.status.rest.get("qosClass"), new.status.rest.get("qosClass")
     if old_qos and new_qos and old_qos != new_qos:
         yield Cause("status.qosClass", INVALID, "field is immutable")
-    policy = old.spec.restart_policy
-    if policy == "Always":
-        return
     terminated = {each.name: each.state.terminated for each in new.status.container_statuses}
     for number, each in enumerate(old.status.container_statuses):
         ended = each.state.terminated
         if ended is None or terminated.get(each.name, ended) is not None:
             continue
-        if policy == "Never" or ended.exit_code == 0:
+        policy = restart_policy_of(old.spec, each.name, ended.exit_code)
+        if policy == "Never" or (policy != "Always" and ended.exit_code == 0):
             what = "may not be transitioned to non-terminated state"
             yield Cause(f"status.containerStatuses[{number}].state", FORBIDDEN, what)

@@ -33,7 +33,7 @@ from wavetank.model.cluster.request_targets import (
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.durations import workload_keys
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.kubelet.status import pod_ip
@@ -207,7 +207,7 @@ class _Search:
         owners = port_owners(self._plane, sandbox, outcome.port)
         for run in [run for run in runs if run.name in owners] or runs:
             if run.state == "running":
-                hook = hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
+                hook = pre_stop_seconds(container_named(pod, run.name), run)
                 exits.append(schedule_graceful_stop(run, hook, grace, began).ends_at or 0)
         seconds = max(max(exits, default=0) - self._now_on(outcome.node), 0)
         return seconds if seconds < self._connection_seconds else None

@@ -5,7 +5,7 @@ Models ``computePodActions`` and ``doBackOff`` (pkg/kubelet/kuberuntime) and cli
 same sequence; the next container waits until they have started, and they keep running. The regular
 containers then start together.
 
-An exited container is restarted according to the restart policy: immediately the first time, then
+An exited container is restarted according to its restart policy: immediately the first time, then
 after 10, 20, 40 seconds and so on, up to five minutes. The backoff resets after it has run for ten
 minutes.
 """
@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, restart_policy_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
@@ -99,7 +99,9 @@ def should_start_container(pod: Pod, run: ContainerRun, earlier: Sequence[Contai
     """
     if run.state == "running" or any(map(_blocks_later_containers, earlier)):
         return False
-    return run.exit_code is None or should_restart_container(run, pod.spec.restart_policy)
+    return run.exit_code is None or should_restart_container(
+        run, restart_policy_of(pod.spec, run.name, run.exit_code)
+    )
 
 
 def _blocks_later_containers(run: ContainerRun) -> bool:

@@ -6,7 +6,7 @@ import re
 
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
 from wavetank.model.machines.container import (
@@ -15,6 +15,7 @@ from wavetank.model.machines.container import (
     ContainerRun,
 )
 from wavetank.model.machines.machine import Machine
+from wavetank.model.machines.shell import UNKNOWN_DURATION
 
 _SCHEDULED_TIME_SUFFIX = re.compile(r"-\d{1,10}$")
 """What a CronJob adds to its own name to name a Job."""
@@ -57,7 +58,9 @@ def _has_probe_delay(container: Container) -> bool:
 def _has_equal_pre_stop_hooks(pod: Pod) -> bool:
     """Return whether the pod's containers may stop together, as those without a behaviour do."""
     sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
-    return len({hook_seconds(each, PRE_STOP) for each in (*sidecars, *pod.spec.containers)}) == 1
+    hooks = [read_hook(each, PRE_STOP) for each in (*sidecars, *pod.spec.containers)]
+    may_differ = hooks[1:] and any(UNKNOWN_DURATION in each.unread for each in hooks)
+    return len({each.seconds for each in hooks}) == 1 and not may_differ
 
 
 def workload_keys(pod: Pod) -> tuple[str, ...]:

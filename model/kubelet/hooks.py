@@ -1,46 +1,74 @@
 """Duration of container lifecycle hooks (postStart and preStop).
 
-Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle``. A ``sleep`` action, or
-the sleeps in an exec command, give the duration. For any other hook it comes from the container's
-:class:`Behaviour`. Hooks never fail.
+Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle/handlers.go``, which passes
+an exec hook's arguments to the runtime as they are: without a shell, and without expanding
+``$(VAR)``. A hook that may wait, but has no certain sleep, takes the time that the container's
+:class:`Behaviour` declares. A hook that fails does not stop its container.
 """
 
 from __future__ import annotations
 
-import re
-
 from wavetank.model.api.pod import Container
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.environment import ConfigMapData, container_environment
+from wavetank.model.machines.shell import CommandTime, command_time
 
 PRE_STOP, POST_START = "preStop", "postStart"
 
-_SLEEP_COMMAND_RE = re.compile(r"\bsleep\s+[\"']?(\d{1,6}(?:\.\d+)?)([smh]?)\b")
-_SECONDS_PER_UNIT = {"": 1, "s": 1, "m": 60, "h": 3600}
-_SHELL_CONTROL_FLOW_RE = re.compile(r"\b(if|case|while|until|for)\b|\|\||(?<![&>])&(?![&>])")
-"""Matches shell syntax with which a command may be skipped, repeated or run in the background."""
+_NO_CONFIG_MAPS: ConfigMapData = FrozenMap()
 
 
-def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = None) -> int:
-    """Return how many seconds the container's hook runs, or 0 if it has none."""
-    handler = (container.rest.get("lifecycle") or {}).get(hook)
-    if not handler:
-        return 0
+def read_hook(
+    container: Container, hook: str, config_maps: ConfigMapData = _NO_CONFIG_MAPS
+) -> CommandTime:
+    """Return how long a hook certainly takes, and what about it cannot be read."""
+    handler = (container.rest.get("lifecycle") or {}).get(hook) or {}
     if handler.get("sleep"):
-        return int(handler["sleep"]["seconds"])
-    command = " ".join(map(str, (handler.get("exec") or {}).get("command", ())))
-    sleeps = _sleep_durations(command)
-    if sleeps:
-        return sleep_seconds(command) or sleeps[0]
-    return (behaviour or Behaviour()).hook_takes
+        return CommandTime(int(handler["sleep"]["seconds"]))
+    if command := hook_command(container, hook):
+        return command_time(command, container_environment(container, config_maps))
+    if handler.get("httpGet"):
+        return CommandTime(0, ("an HTTP request",), only_sleeps=False)
+    # The kubelet has no handler for tcpSocket, so such a hook fails at once.
+    return CommandTime()
+
+
+def hook_command(container: Container, hook: str) -> tuple[str, ...]:
+    """Return the arguments of an exec hook, or () for any other."""
+    handler = (container.rest.get("lifecycle") or {}).get(hook) or {}
+    return tuple(map(str, (handler.get("exec") or {}).get("command") or ()))
+
+
+def hook_seconds(
+    container: Container,
+    hook: str,
+    behaviour: Behaviour | None = None,
+    config_maps: ConfigMapData = _NO_CONFIG_MAPS,
+) -> int:
+    """Return how many seconds the container's hook runs, or 0 if it has none."""
+    if "lifecycle" not in container.rest:
+        return 0
+    time = read_hook(container, hook, config_maps)
+    return time.seconds or (behaviour.hook_takes if behaviour and time.may_take_longer else 0)
+
+
+def pre_stop_seconds(container: Container, run: ContainerRun) -> int:
+    """Return how many seconds the preStop hook of a running container takes."""
+    return hook_seconds(container, PRE_STOP, run.behaviour, run.hook_config)
+
+
+def config_for_hooks(container: Container, config_maps: ConfigMapData) -> ConfigMapData:
+    """Return the ConfigMaps if the duration of a hook depends on them, and otherwise none."""
+    hooks = (PRE_STOP, POST_START) if config_maps and "lifecycle" in container.rest else ()
+    for hook in hooks:
+        known, alone = read_hook(container, hook, config_maps), read_hook(container, hook)
+        if (known.seconds, known.may_take_longer) != (alone.seconds, alone.may_take_longer):
+            return config_maps
+    return _NO_CONFIG_MAPS
 
 
 def sleep_seconds(command: str) -> int:
-    """Return how long a command line certainly sleeps. A script with branches counts as 0."""
-    return 0 if _SHELL_CONTROL_FLOW_RE.search(command) else sum(_sleep_durations(command))
-
-
-def _sleep_durations(command: str) -> list[int]:
-    return [
-        int(float(number) * _SECONDS_PER_UNIT[unit])
-        for number, unit in _SLEEP_COMMAND_RE.findall(command)
-    ]
+    """Return how long a shell script certainly sleeps."""
+    return command_time(("sh", "-c", command), FrozenMap()).seconds

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, restart_policy_of
 from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.probes import ProbeResult, evaluate_probes, probe_named, startup_probe
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.commands import InspectMachine, StopContainer, UpdateSandbox
@@ -50,7 +50,7 @@ def run_probes(pod: Pod, sandbox: Sandbox, now: int) -> Program[Effect, Any, San
     results = _probe_results(pod, sandbox, now)
     for run in sandbox.containers:
         if run.name in results and (failed_probe := results[run.name].failed):
-            seconds = hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
+            seconds = pre_stop_seconds(container_named(pod, run.name), run)
             grace = probe_failure_grace_period(pod, run.name, failed_probe)
             yield StopContainer(sandbox.uid, run.name, seconds, grace, now, failed_probe)
     machine: Machine = yield InspectMachine()
@@ -82,7 +82,9 @@ def probe_failure_grace_period(pod: Pod, name: str, failed: str) -> int:
     """
     spec, failed_probe = pod.spec, probe_named(container_named(pod, name), failed)
     pod_grace = spec.termination_grace_period_seconds
-    if spec.restart_policy == "Never" and [each.name for each in spec.containers] == [name]:
+    if [each.name for each in spec.containers] == [name] and restart_policy_of(
+        spec, name
+    ) == "Never":
         return pod_grace
     return (
         pod_grace

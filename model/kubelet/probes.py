@@ -49,7 +49,9 @@ class ProbeResult:
 
 def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeResult:
     """Return the probe result of a running container at time ``now``."""
-    began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
+    began = (run.started_at or 0) + hook_seconds(
+        container, POST_START, run.behaviour, run.hook_config
+    )
     if now < began:
         return ProbeResult(False, "", began, IN_POST_START_HOOK)
     started_up, startup = began, startup_probe(container)

@@ -20,6 +20,7 @@ from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
+from wavetank.model.machines.environment import ConfigMapData
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.semantic_types import Revision
@@ -56,10 +57,14 @@ class ConfigReference:
 
 @frozen
 class ResolvedReferences:
-    """Result of reading references: the ``versions`` found, and a message if any is ``missing``."""
+    """Result of reading references: the ``versions`` found, and a message if any is ``missing``.
+
+    ``config_maps`` has the data of the ConfigMaps among them.
+    """
 
     versions: ResourceVersions = FrozenMap()
     missing: str = ""
+    config_maps: ConfigMapData = FrozenMap()
 
 
 def has_refreshable_volume(pod: Pod) -> bool:
@@ -122,6 +127,7 @@ def resolve_references(
 ) -> Program[Effect, Any, ResolvedReferences]:
     """Read the referenced objects. Names in ``granted`` are assumed to exist and are not read."""
     versions: ResourceVersions = FrozenMap()
+    config_maps: ConfigMapData = FrozenMap()
     for each in dict.fromkeys(references):
         if each.name in granted:
             continue
@@ -133,12 +139,14 @@ def resolve_references(
                     versions, f"couldn't find key {lacking[0]} in {each.name}"
                 )
             versions = versions.set(each.name, answer.resource_version)
+            if isinstance(answer.obj, ConfigMap):
+                config_maps = config_maps.set(answer.obj.metadata.name, answer.obj.data)
         elif answer.code != 404:
             return ResolvedReferences(versions, f"{each.name}: {answer.reason}")
         elif not each.optional:
             name = each.key.partition("/")[2]
             return ResolvedReferences(versions, f'{each.kind.lower()} "{name}" not found')
-    return ResolvedReferences(versions)
+    return ResolvedReferences(versions, config_maps=config_maps)
 
 
 def refresh_volumes(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, Sandbox | None]:

@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.model.api.container_status import Terminated
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.pod import Container, Pod, restart_policy_of
 from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.resize_resources import allocated_spec, desired_resources
 from wavetank.model.client.effects import Effect, Look, Recall, Remember
@@ -31,7 +31,7 @@ from wavetank.model.kubelet.containers import (
     should_start_container,
 )
 from wavetank.model.kubelet.durations import behaviour_from_durations
-from wavetank.model.kubelet.hooks import POST_START, hook_seconds
+from wavetank.model.kubelet.hooks import POST_START, config_for_hooks, hook_seconds
 from wavetank.model.kubelet.references import (
     ResolvedReferences,
     ResourceVersions,
@@ -54,6 +54,7 @@ from wavetank.model.machines.container import (
     mark_started,
 )
 from wavetank.model.machines.container_timeline import fail_on_port_conflict, with_scripted_timeline
+from wavetank.model.machines.environment import ConfigMapData
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
@@ -75,11 +76,13 @@ class StartPrerequisites:
     - ``mounted``: versions of the objects in the pod's volumes.
     - ``given``: by container, versions of the objects in its environment.
     - ``held_up``: by container, the reason that it cannot start.
+    - ``config_maps``: by container, the data of the ConfigMaps that its hooks depend on.
     """
 
     mounted: ResourceVersions = FrozenMap()
     given: FrozenMap[str, ResourceVersions] = FrozenMap()
     held_up: FrozenMap[str, str] = FrozenMap()
+    config_maps: FrozenMap[str, ConfigMapData] = FrozenMap()
 
 
 def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | None]:
@@ -112,6 +115,7 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
                         name, next_back_off(back_offs.get(name), ended_at, view.now)
                     )
                 given = prepared.given.get(run.name, FrozenMap())
+                run = evolve(run, hook_config=prepared.config_maps.get(run.name, FrozenMap()))
                 run = evolve(
                     start_container_run(machine, pod, run, view.now), given=given, held_up_by=""
                 )
@@ -143,7 +147,7 @@ def resolve_start_prerequisites(
             message = f"{waiting_reason(pod.spec)}: {error}"
             return StartPrerequisites(held_up=FrozenMap({run.name: message for run in not_running}))
         mounted = resolved.versions
-    env_versions, blocked_by = {}, {}
+    env_versions, blocked_by, config_maps = {}, {}, {}
     for run in not_running:
         container = container_named(pod, run.name)
         if not is_valid_image_name(container.image):
@@ -157,11 +161,15 @@ def resolve_start_prerequisites(
             continue
         resolved = yield from resolve_references(env_references(pod, container), machine.granted)
         env_versions[run.name] = resolved.versions
+        if data := config_for_hooks(container, resolved.config_maps):
+            config_maps[run.name] = data
         if resolved.missing:
             blocked_by[run.name] = f"CreateContainerConfigError: {resolved.missing}"
         elif violates_run_as_non_root(pod.spec, container):
             blocked_by[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
-    return StartPrerequisites(mounted, FrozenMap(env_versions), FrozenMap(blocked_by))
+    return StartPrerequisites(
+        mounted, FrozenMap(env_versions), FrozenMap(blocked_by), FrozenMap(config_maps)
+    )
 
 
 def has_started_container(sandbox: Sandbox) -> bool:
@@ -211,7 +219,7 @@ def restore_container_from_status(pod: Pod, run: ContainerRun, now: int) -> Cont
     last = lost or reported.state.terminated or reported.last_state.terminated
     if last is None:
         return run
-    if run.stage == "init" and pod.spec.restart_policy != "Never":
+    if run.stage == "init" and restart_policy_of(pod.spec, run.name) != "Never":
         return evolve(run, restarts=run.restarts + 1)
     return mark_exited(run, last.exit_code, last.finished_at or now, last.reason)
 
@@ -225,7 +233,7 @@ def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int)
     if behaviour is None and machine.durations:
         behaviour = behaviour_from_durations(machine, pod, mark_started(run, pod, now))
     starting = AWAITING_STARTUP_PROBE if "startupProbe" in container.rest else ""
-    if behaviour is not None and hook_seconds(container, POST_START, behaviour):
+    if behaviour is not None and hook_seconds(container, POST_START, behaviour, run.hook_config):
         starting = IN_POST_START_HOOK
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)

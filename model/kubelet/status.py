@@ -24,6 +24,7 @@ from wavetank.model.api.pod import (
     Pod,
     PodSpec,
     PodStatus,
+    restart_policy_of,
     with_ready_condition,
 )
 from wavetank.model.evolve import evolve
@@ -41,20 +42,24 @@ DEADLINE_EXCEEDED_MESSAGE = "Pod was active on the node longer than the specifie
 
 def compute_pod_phase(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
     """Return Pending, Running, Succeeded or Failed, given the known containers by name."""
-    policy, new = spec.restart_policy, ContainerRun("")
+    new = ContainerRun("")
+
+    def policy(run: ContainerRun) -> str:
+        return restart_policy_of(spec, run.name, run.exit_code)
+
     inits = [
         containers.get(c.name, new) for c in spec.init_containers if c.restart_policy != "Always"
     ]
     mains = [containers.get(c.name, new) for c in spec.containers]
-    if policy == "Never" and any(run.exit_code and run.state != "running" for run in inits):
+    if any(run.exit_code and run.state != "running" and policy(run) == "Never" for run in inits):
         return "Failed"
     if any(run.state == "running" for run in inits) or any(map(_has_never_run, inits + mains)):
         return "Pending"
-    if any(run.state == "running" or should_restart_container(run, policy) for run in mains):
+    if any(run.state == "running" or should_restart_container(run, policy(run)) for run in mains):
         return "Running"
     if all(run.state == "ended" and run.exit_code == 0 for run in mains):
         return "Succeeded"
-    return "Failed" if policy == "Never" else "Running"
+    return "Failed" if any(policy(run) == "Never" for run in mains) else "Running"
 
 
 def is_finished_except_sidecars(pod: Pod, sandbox: Sandbox) -> bool:
@@ -117,7 +122,8 @@ def _as_reported_container(run: ContainerRun, spec: PodSpec) -> ContainerRun:
     """
     if run.starting == IN_POST_START_HOOK:
         return evolve(run, state="waiting", held_up_by=waiting_reason(spec))
-    if run.stopped_for and run.state == "ended" and spec.restart_policy != "Never":
+    is_killed = run.stopped_for and run.state == "ended"
+    if is_killed and restart_policy_of(spec, run.name, run.exit_code) != "Never":
         return evolve(run, state="waiting")
     return run
 

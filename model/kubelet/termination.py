@@ -17,7 +17,7 @@ from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatu
 from wavetank.model.client.effects import Effect, Reconciled
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.probe_manager import record_probe_results, seconds_until_probe_changes
 from wavetank.model.kubelet.starting import container_named, new_sandbox
 from wavetank.model.kubelet.static_pods import has_no_mirror, pod_for_status_write
@@ -191,7 +191,7 @@ def advance_pod_shutdown(
 
 
 def _pre_stop_seconds(pod: Pod, run: ContainerRun) -> int:
-    return hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
+    return pre_stop_seconds(container_named(pod, run.name), run)
 
 
 def max_pre_stop_seconds(pod: Pod, sandbox: Sandbox) -> int:

@@ -51,6 +51,7 @@ class ContainerRun:
     - ``starting``: why a running container does not count as started yet:
       :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
+    - ``hook_config``: the data of its ConfigMaps at its start, if a hook's duration depends on it.
     """
 
     name: str
@@ -72,6 +73,7 @@ class ContainerRun:
     starting: str = ""
     ended_for: str = ""
     answered_in: tuple[tuple[Moment, int], ...] = ()
+    hook_config: FrozenMap[str, FrozenMap[str, str]] = FrozenMap()
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:

@@ -12,6 +12,7 @@ from wavetank.invariants.kube.oracle.containers import (
     MIRROR_ANNOTATION,
     is_static_pod,
     must_stop_pod,
+    policy_for_exit,
     started_containers,
 )
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND, rounds_to_converge
@@ -58,16 +59,18 @@ def init_containers_complete_before_later_containers_start(
             description = f"node {node} starts container {container.name} of pod {sandbox.key}"
             if init.exit_code != 0 or init.state == "running":
                 yield f"{description} before its init container {init.name} has succeeded"
-            elif init.started_at is None and _restarts_containers(after, sandbox):
+            elif init.started_at is None and _restarts_container(after, sandbox, init.name):
                 yield (
                     f"{description} in a new sandbox, in which "
                     f"init container {init.name} has not run"
                 )
 
 
-def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
+def _restarts_container(plane: ControlPlane, sandbox: Sandbox, name: str) -> bool:
     pod = plane.object(Pod.kind, sandbox.key)
-    return bool(pod and pod.metadata.uid == sandbox.uid and pod.spec.restart_policy != "Never")
+    return bool(
+        pod and pod.metadata.uid == sandbox.uid and policy_for_exit(pod, name, None) != "Never"
+    )
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))

@@ -67,6 +67,19 @@ def has_started(run: ContainerRun) -> bool:
     return run.state == "running" and not run.starting
 
 
+def policy_for_exit(pod: Pod, name: str, exit_code: int | None) -> str:
+    """Return Always if a restart rule covers the code, else the container's or the pod's policy."""
+    container = container_of(pod, name)
+    if container is None or not container.restart_policy:
+        return pod.spec.restart_policy
+    for rule in container.rest.get("restartPolicyRules") or ():
+        condition = rule.get("exitCodes") or {}
+        operator = "In" if exit_code in (condition.get("values") or ()) else "NotIn"
+        if exit_code is not None and condition.get("operator") == operator:
+            return "Always"
+    return container.restart_policy
+
+
 def should_start(pod: Pod, run: ContainerRun) -> bool:
     """Return whether the restart policy requires starting a container that is not running."""
     if run.exit_code is None:
@@ -74,7 +87,7 @@ def should_start(pod: Pod, run: ContainerRun) -> bool:
     init_containers = {each.name: each for each in pod.spec.init_containers}
     if run.name in init_containers and init_containers[run.name].restart_policy == "Always":
         return True
-    policy = pod.spec.restart_policy
+    policy = policy_for_exit(pod, run.name, run.exit_code)
     if run.name in init_containers or policy == "OnFailure":
         return policy != "Never" and (run.exit_code != 0 or bool(run.stopped_for))
     return policy == "Always"
@@ -86,9 +99,7 @@ def expected_phase(pod: Pod, sandbox: Sandbox) -> str:
     sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
     app_runs = [run for run in sandbox.containers if run.name not in init_names]
     init_runs = [run for run in sandbox.containers if run.name in init_names - sidecars]
-    if pod.spec.restart_policy == "Never" and any(
-        r.exit_code and r.state == "ended" for r in init_runs
-    ):
+    if any(r.exit_code and r.state == "ended" and not should_start(pod, r) for r in init_runs):
         return "Failed"
     if any(r.state == "running" or r.exit_code is None for r in init_runs):
         return "Pending"
@@ -123,10 +134,9 @@ def must_stop_pod(pod: Pod, sandbox: Sandbox, now: int) -> bool:
         and max(now, sandbox.stops_since or now) >= sandbox.start_time + deadline
     ):
         return True
-    return pod.spec.restart_policy != "Always" and expected_phase(pod, sandbox) in (
-        "Succeeded",
-        "Failed",
-    )
+    containers = (*pod.spec.containers, *pod.spec.init_containers)
+    can_finish = pod.spec.restart_policy != "Always" or any(c.restart_policy for c in containers)
+    return can_finish and expected_phase(pod, sandbox) in ("Succeeded", "Failed")
 
 
 def termination_start(pod: Pod, sandbox: Sandbox) -> int | None:

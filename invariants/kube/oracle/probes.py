@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from itertools import pairwise
 from typing import Any
 
 from wavetank.model.api.pod import Container
 from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.environment import container_environment
+from wavetank.model.machines.shell import command_time
 from wavetank.model.values import frozen
 
 STARTUP, LIVENESS, READINESS = "startup", "liveness", "readiness"
@@ -133,25 +134,23 @@ def _probe_succeeds(
 def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
     """Return the seconds that the container's ``preStop`` or ``postStart`` hook takes.
 
-    For an exec hook this is the sum of its ``sleep`` commands, or only the first if the script
-    branches, loops or runs something in the background. Without any, the image's behaviour decides.
+    A plain ``sleep`` is restated here. For any other command, the container's shell says how long
+    it sleeps. If that is not at all, but it may wait, the image's behaviour decides.
     """
     handler = (container.rest.get("lifecycle") or {}).get(hook) if container.rest else None
     if not handler:
         return 0
     if handler.get("sleep"):
         return int(handler["sleep"]["seconds"])
-    command = " ".join((handler.get("exec") or {}).get("command") or ())
-    tokens = re.findall(r"\|\||&&|>&|&>|&|[\w.]+", command)
-    sleeps = [
-        int(float(duration[1]) * {"m": 60, "h": 3600}.get(duration[2], 1))
-        for token, argument in pairwise(tokens)
-        if token == "sleep" and (duration := re.fullmatch(r"(\d{1,6}(?:\.\d+)?)([smh]?)", argument))
-    ]
-    if not sleeps:
-        return 0 if run.behaviour is None else run.behaviour.hook_takes
-    has_branches = not {"if", "case", "while", "until", "for", "||", "&"}.isdisjoint(tokens)
-    return sleeps[0] if has_branches else sum(sleeps)
+    declared = 0 if run.behaviour is None else run.behaviour.hook_takes
+    match tuple((handler.get("exec") or {}).get("command") or ()):
+        case ():
+            return declared if handler.get("httpGet") else 0
+        case ("sleep", number) if re.fullmatch(r"[0-9]{1,6}", number):
+            return int(number)
+        case command:
+            time = command_time(command, container_environment(container, run.hook_config))
+            return time.seconds or declared * time.may_take_longer
 
 
 def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:

@@ -14,6 +14,7 @@ from wavetank.invariants.kube.oracle.containers import (
     has_started,
     is_static_pod,
     must_stop_pod,
+    policy_for_exit,
     should_start,
     started_containers,
 )
@@ -151,7 +152,7 @@ def _check_lost_container(
     """
     for status in pod.status.container_statuses:
         if status.name == run.name and status.state.running is not None:
-            if pod.spec.restart_policy == "Never":
+            if policy_for_exit(pod, run.name, run.exit_code) == "Never":
                 yield (
                     f"{name} was lost by the node and then restarted, although restartPolicy is "
                     "Never"

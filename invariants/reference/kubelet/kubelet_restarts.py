@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.containers import container_statuses
+from wavetank.invariants.kube.oracle.containers import container_statuses, policy_for_exit
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.reference.oracle.kubelet_syncs import view_for_pod_sync
@@ -94,7 +94,7 @@ def _status_error_after_reboot(pod: Pod, run: ContainerRun, status: ContainerSta
         return ""
     if run.restarts < status.restart_count + (run.state == "running"):
         return f"has restartCount={run.restarts}, which omits an earlier run"
-    if run.stage == "init" and pod.spec.restart_policy != "Never":
+    if run.stage == "init" and policy_for_exit(pod, run.name, None) != "Never":
         return "does not run again" if run.exit_code == 0 else ""
     if status.state.running is not None:
         return "" if run.exit_code else "was running and does not count as failed"

@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
     container_statuses,
     expected_phase,
+    policy_for_exit,
     sandbox_of,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
@@ -40,7 +41,7 @@ def _containers_as_reported(
     A container is waiting while its postStart hook runs, and before a restart caused by a probe.
     """
     for run in sandbox.containers:
-        is_restarted = run.stopped_for and pod.spec.restart_policy != "Never"
+        is_restarted = run.stopped_for and policy_for_exit(pod, run.name, run.exit_code) != "Never"
         if run.starting == "postStart":
             yield evolve(run, state="waiting", held_up_by=creating_reason)
         else:

@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.containers import (
     kill_deadline,
     longest_pre_stop,
     must_stop_pod,
+    policy_for_exit,
     termination_start,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
@@ -188,7 +189,9 @@ def _check_container_stop(
             )
     elif run.stopped_for:
         probe_grace = simulate_probes(container, run).grace
-        ends_pod = pod.spec.restart_policy == "Never" and pod.spec.containers == (container,)
+        ends_pod = (
+            pod.spec.containers == (container,) and policy_for_exit(pod, run.name, None) == "Never"
+        )
         grace_left = grace_left if probe_grace is None or ends_pod else probe_grace
     else:
         yield (

@@ -42,6 +42,7 @@ from wavetank.manifests.inventory.workloads import (
     representative_pod,
 )
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 
 
@@ -210,8 +211,8 @@ def _fixes_for_dropped_requests(context: FixContext) -> Iterator[Fix]:
         return  # the port is unknown
     sleeps = [
         context.edit(f"{path}.containers[{index}].lifecycle.preStop", {"sleep": {"seconds": 10}})
-        for index, hook in enumerate(hooks)
-        if not hook or (hook.get("sleep") or {}).get("seconds", 10) < 10
+        for index, each in enumerate(spec.containers)
+        if (hook := read_hook(each, PRE_STOP)).only_sleeps and hook.seconds < 10
     ]
     fix: Fix | None = context.as_worded(*probe_edits, *sleeps)
     if all(hooks) and not probe_edits:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from string import Template
 
 from attrs import evolve
 
@@ -19,15 +18,14 @@ from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import (
     concurrent_containers_of,
-    environment_of,
+    config_maps_of,
     pod_spec_path,
 )
-from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.model.api.pod import Container
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, sleep_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import MIN_GRACE_PERIOD_SECONDS
 
@@ -44,14 +42,14 @@ def check_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         grace = workload.spec.termination_grace_period_seconds
         declared = declared_behaviours(workload)
+        config_maps = config_maps_of(manifests, workload.namespace)
         for _, container in concurrent_containers_of(workload):
             behaviour = declared.get(container.name, Behaviour())
-            if seconds := _prestop_sleep_from_env(manifests, workload, container):
-                behaviour = evolve(behaviour, hook_takes=seconds)
-            hook_time, stops_in = (
-                hook_seconds(container, PRE_STOP, behaviour),
-                behaviour.stops_in or 0,
-            )
+            hook_time = hook_seconds(container, PRE_STOP, behaviour, config_maps)
+            if hook_time != hook_seconds(container, PRE_STOP, behaviour):
+                # The experiment's cluster has no ConfigMaps.
+                behaviour = evolve(behaviour, hook_takes=hook_time)
+            stops_in = behaviour.stops_in or 0
             if hook_time and hook_time >= grace:
                 # Unless declared, the shutdown is taken to need just more than the time left after
                 # the hook.
@@ -91,16 +89,6 @@ def check_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                     settings,
                 ),
             )
-
-
-def _prestop_sleep_from_env(manifests: Manifests, workload: Workload, container: Container) -> int:
-    """Return how long a preStop hook such as ``sleep $DELAY`` takes, or 0."""
-    handler = (container.rest.get("lifecycle") or {}).get(PRE_STOP) or {}
-    command = " ".join((handler.get("exec") or {}).get("command") or ())
-    if "$" not in command:
-        return 0
-    variables = environment_of(manifests, workload.namespace, container)
-    return sleep_seconds(Template(command).safe_substitute(variables))
 
 
 def _delete_first_pod(plane: ControlPlane) -> list[Action]:

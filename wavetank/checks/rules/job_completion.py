@@ -46,10 +46,12 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
 from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.hooks import sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import next_container_exit_time
+from wavetank.model.machines.environment import container_environment, expand_references
+from wavetank.model.machines.shell import command_time
 
 JOB_SIDECAR_NEVER_EXITS = FindingType(
     "job-sidecar-never-exits", "Sidecar keeps a Job from completing", is_blocking=True
@@ -111,9 +113,16 @@ def with_sleep_durations(
     workload: Workload, declared: Mapping[str, Behaviour]
 ) -> dict[str, Behaviour]:
     """Add the run time of the containers whose command sleeps."""
-    sleeps = ((c.name, sleep_seconds(command_line_of(c))) for _, c in containers_of(workload))
+    sleeps = ((c.name, _sleep_seconds(c)) for _, c in containers_of(workload))
     timed = {name: Behaviour(ends_after=seconds) for name, seconds in sleeps if seconds}
     return {**timed, **declared}
+
+
+def _sleep_seconds(container: Container) -> int:
+    variables = container_environment(container, FrozenMap())
+    arguments = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
+    expanded = tuple(expand_references(str(each), variables) for each in arguments)
+    return command_time(expanded, variables).seconds
 
 
 def _min_pod_run_seconds(workload: Workload, behaviours: Mapping[str, Behaviour]) -> int:

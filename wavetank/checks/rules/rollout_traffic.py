@@ -38,6 +38,7 @@ from wavetank.invariants.statements import (
     reasons_in,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import config_maps_of
 from wavetank.manifests.inventory.placeholders import next_rollout_image
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -56,7 +57,7 @@ from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.outcome import ANSWERED, Requested
 
@@ -76,7 +77,7 @@ WARM_UP_ROUNDS = 8
 DEFAULT_CONTAINER_BEHAVIOUR = Behaviour(opens_after=3, hook_takes=10)
 """The assumed container: it listens after a few seconds and exits immediately on termination.
 
-A preStop hook that runs a command is assumed to wait long enough.
+A preStop hook that cannot be read, and has no certain sleep, is assumed to wait long enough.
 """
 
 PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
@@ -106,10 +107,30 @@ def check_rollout_traffic(
             and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
-            groups.setdefault(_lifecycle_signature(workload), []).append((workload, proxied))
+            signature = _lifecycle_signature(workload), _hook_times(manifests, workload)
+            groups.setdefault(signature, []).append((workload, proxied))
     for group in groups.values():
-        if runs := _find_failing_runs(config, *group[0]):
-            yield _report_failed_requests(runs, [workload for workload, _ in group], group[0][1][0])
+        first, serving = group[0]
+        if runs := _find_failing_runs(config, first, (*_hook_config(manifests, first), *serving)):
+            workloads, hook = [each for each, _ in group], max(_hook_times(manifests, first))
+            yield _report_failed_requests(runs, workloads, serving[0], hook)
+
+
+def _hook_times(manifests: Manifests, workload: Workload) -> frozenset[int]:
+    """Return the durations of the workload's preStop hooks, with 0 for a container without one."""
+    config_maps = config_maps_of(manifests, workload.namespace)
+    return frozenset(
+        hook_seconds(each, PRE_STOP, DEFAULT_CONTAINER_BEHAVIOUR, config_maps)
+        for each in workload.spec.containers
+    )
+
+
+def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
+    """Return the ConfigMaps of the workload's namespace if its hooks depend on any."""
+    config_maps = config_maps_of(manifests, workload.namespace)
+    if not any(config_for_hooks(each, config_maps) for each in workload.spec.containers):
+        return []
+    return [c for c in manifests.of_kind("ConfigMap") if c.metadata.namespace == workload.namespace]
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
@@ -125,7 +146,7 @@ def _lifecycle_signature(workload: Workload) -> Hashable:
 
 
 def _find_failing_runs(
-    full_config: KubeConfig, workload: Workload, serving: Sequence[Service]
+    full_config: KubeConfig, workload: Workload, others: Sequence[Any]
 ) -> list[Run[Any]]:
     """Return a run with a failed request, or [].
 
@@ -135,7 +156,7 @@ def _find_failing_runs(
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
-        build_small_cluster_config(full_config, (*serving, owner)),
+        build_small_cluster_config(full_config, (*others, owner)),
         warm_up=WARM_UP_ROUNDS,
         max_user_operations=1,
         endpoint_lag=DEFAULT_ENDPOINT_LAG,
@@ -227,17 +248,20 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 
 def _report_failed_requests(
-    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service
+    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service, hook: int
 ) -> ManifestFinding:
     """Turn the failing runs into a finding about these workloads, with the first one's trace."""
     run = runs[0]
     trace = build_trace(run, None, "ordinary day", None)
     is_ready_too_early, needs_probe = _is_ready_too_early(run), any(map(_is_ready_too_early, runs))
     why, suggestion = EARLY_READINESS_EXPLANATION if is_ready_too_early else EARLY_EXIT_EXPLANATION
-    hooks = (each.rest.get("lifecycle") or () for each in workloads[0].spec.containers)
+    containers = workloads[0].spec.containers
+    hooks = (each.rest.get("lifecycle") or () for each in containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
-    if not is_ready_too_early and _has_short_sleep(workloads[0].spec):
+    if not is_ready_too_early and 0 < hook <= DEFAULT_ENDPOINT_LAG:
         suggestion = SHORT_SLEEP_SUGGESTION
+    elif not is_ready_too_early and all(hook_command(each, PRE_STOP) for each in containers):
+        why += ", because its preStop command does not wait" * (not hook)
     if is_ready_too_early and needs_sleep:
         suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
     if needs_probe and not is_ready_too_early:
@@ -263,12 +287,6 @@ def _report_failed_requests(
         happened=summarize_run(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_ready_too_early else (),
     )
-
-
-def _has_short_sleep(spec: PodSpec) -> bool:
-    """Return whether the preStop hooks sleep, but end before the endpoint is removed."""
-    sleeps = (hook_seconds(each, PRE_STOP, DEFAULT_CONTAINER_BEHAVIOUR) for each in spec.containers)
-    return 0 < max(sleeps) <= DEFAULT_ENDPOINT_LAG
 
 
 SHORT_SLEEP_SUGGESTION = (

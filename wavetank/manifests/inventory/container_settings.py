@@ -10,7 +10,9 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.machines.environment import ConfigMapData
 
 _DATABASE_IMAGES = re.compile(
     r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"
@@ -81,6 +83,12 @@ def environment_of(manifests: Manifests, namespace: str, container: Container) -
         data = config_maps.get(f"{namespace}/{reference.get('name')}", {})
         found[variable["name"]] = str(variable.get("value") or data.get(reference.get("key"), ""))
     return found
+
+
+def config_maps_of(manifests: Manifests, namespace: str) -> ConfigMapData:
+    """Return the data of the namespace's ConfigMaps."""
+    found = ((key.partition("/"), data) for key, data in _config_maps(manifests).items())
+    return FrozenMap({name: data for (space, _, name), data in found if space == namespace})
 
 
 @memoize_last_call

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any
@@ -9,14 +10,15 @@ from typing import Any
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failing_requests import CONNECTION_CUT, DENIED
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_command, pre_stop_seconds, read_hook
 from wavetank.model.kubelet.status import pod_ip
+from wavetank.model.machines.container import ContainerRun
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.load_balancer import EXCLUDE_LABEL, is_load_balancer_member
 from wavetank.model.services.outcome import Called, Continued, FailingRequest, Requested
@@ -144,10 +146,11 @@ def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cau
             yield pod_cause(CauseKind.STALE_ROUTE, plane, pod, text)
         return
     sandbox = sandbox_of(before, pod)
-    behaviours = {each.name: each.behaviour for each in sandbox.containers} if sandbox else {}
+    runs = {each.name: ContainerRun(each.name) for each in pod.spec.containers}
+    runs |= {each.name: each for each in sandbox.containers} if sandbox else {}
     containers = list(enumerate(pod.spec.containers))
     hook, index = min(
-        (hook_seconds(container, PRE_STOP, behaviours.get(container.name)), index)
+        (pre_stop_seconds(container, runs[container.name]), index)
         for index, container in [each for each in containers if each[1].ports] or containers
     )
     grace = deletion[1].obj.metadata.deletion_grace_period_seconds
@@ -157,7 +160,8 @@ def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cau
     elif not (handler := (pod.spec.containers[index].rest.get("lifecycle") or {}).get(PRE_STOP)):
         why = "it has no preStop hook"
     elif not hook and "sleep" not in handler:
-        why = "its preStop hook has no sleep, so it is assumed to take no time"
+        container = pod.spec.containers[index]
+        why = _why_hook_takes_no_time(container, runs[container.name])
     elif hook > grace and lag and grace < lag:
         why = f"terminationGracePeriodSeconds {grace} cuts its preStop hook short"
         field = "spec.terminationGracePeriodSeconds"
@@ -168,6 +172,21 @@ def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cau
     late = f", and endpoint changes take {lag} s to arrive" if lag else ""
     text = f"stopped while {router} still routed to it: {why}{late}"
     yield pod_cause(CauseKind.STALE_ROUTE, before, pod, text, field)
+
+
+def _why_hook_takes_no_time(container: Container, run: ContainerRun) -> str:
+    time, command = (
+        read_hook(container, PRE_STOP, run.hook_config),
+        hook_command(container, PRE_STOP),
+    )
+    if "sleep" not in " ".join(command):
+        return "its preStop hook has no sleep, so it is assumed to take no time"
+    if time.may_take_longer:
+        return (
+            f"its preStop hook depends on {', '.join(time.unread)}, which cannot be read, so it is "
+            "assumed to take no time"
+        )
+    return f"its preStop command {json.dumps(command)} ends at once, without waiting for a sleep"
 
 
 def _is_proxy_up(plane: ControlPlane, node: str) -> bool:

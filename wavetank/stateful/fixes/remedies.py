@@ -29,6 +29,7 @@ from wavetank.manifests.fixes.workload_edits import (
 )
 from wavetank.manifests.inventory.container_settings import (
     concurrent_containers_of,
+    config_maps_of,
     pod_spec_path,
 )
 from wavetank.manifests.inventory.workloads import (
@@ -44,7 +45,7 @@ from wavetank.model.controllers.cron_job.schedule import parse_schedule
 from wavetank.model.controllers.cron_job.time_zones import load_time_zone
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 from wavetank.model.kubelet.durations import startup_limits
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.assumptions.durations import RUN, STARTUP, DurationRanges
@@ -62,7 +63,6 @@ SAMPLED_RUNS = 8
 
 _PROBE_HANDLERS = ("httpGet", "tcpSocket", "grpc", "exec")
 _TAG = re.compile(r"(:[^/@]*)?(@.*)?$")
-_ONLY_SLEEPS = re.compile(r"(\S*sh -c )?\S*sleep \d+s?")
 
 
 @frozen
@@ -132,11 +132,10 @@ _NOTHING = Proposal("", ())
 def _pre_stop_sleep(target: Target, _: int) -> Proposal:
     lag = target.ranges.endpoints.most if target.ranges.endpoints else 0
     seconds, longest, edits = max(MIN_SLEEP_SECONDS, lag + SLEEP_MARGIN_SECONDS), 0, []
+    config_maps = config_maps_of(target.manifests, target.workload.namespace)
     for path, each, behaviour in target.servers():
-        hook = (each.rest.get("lifecycle") or {}).get(PRE_STOP) or {}
-        command = " ".join(map(str, (hook.get("exec") or {}).get("command", ())))
-        takes = hook_seconds(each, PRE_STOP, behaviour)
-        if takes <= lag and (not hook or "sleep" in hook or _ONLY_SLEEPS.fullmatch(command)):
+        takes = hook_seconds(each, PRE_STOP, behaviour, config_maps)
+        if takes <= lag and read_hook(each, PRE_STOP, config_maps).only_sleeps:
             takes = seconds
             edits.append(target.edit(f"{path}.lifecycle.preStop", {"sleep": {"seconds": seconds}}))
         longest = max(longest, takes)

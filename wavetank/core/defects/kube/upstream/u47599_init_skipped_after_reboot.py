@@ -16,8 +16,8 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.kubelet.starting",
             "restore_container_from_status",
-            'run.stage == "init" and pod.spec.restart_policy != "Never"',
-            'run.stage == "init" and last.exit_code and pod.spec.restart_policy != "Never"',
+            'run.stage == "init" and ',
+            'run.stage == "init" and last.exit_code and ',
         ),
     ),
     is_benchmark=True,
