@@ -6,6 +6,7 @@ import re
 
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
+from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
@@ -27,14 +28,15 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     if durations is None or any(each.image in machine.bad_images for each in containers):
         return None
+    stopping = Behaviour(
+        stops_in=durations.shutdown, accepts_after_sigterm=durations.accepts_after_sigterm
+    )
     if pod.spec.restart_policy != "Always":
         never_exits = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
         if never_exits or not (durations.run or durations.shutdown):
             return None
         ends_after = durations.run or None if run.stage == "main" else None
-        return Behaviour(
-            ends_after=ends_after, exit_code=run.ends_with or 0, stops_in=durations.shutdown
-        )
+        return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
     is_timed = (run.started_at or 0) >= durations.startup_from
     startup = durations.startup if is_timed else 0
     waits_for_probes = (
@@ -45,7 +47,7 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
         return None
     if durations.fits_probes:
         startup = min((startup, *(n for each in containers for n in startup_limits(each))))
-    return Behaviour(opens_after=startup, stops_in=durations.shutdown)
+    return evolve(stopping, opens_after=startup)
 
 
 def _has_probe_delay(container: Container) -> bool:

@@ -20,6 +20,11 @@ def _validate_nonnegative_seconds(config: Any, attribute: Any, seconds: int | No
         raise ValueError(f"{attribute.name}: expected at least 0 seconds, found {seconds}")
 
 
+def _validate_optional_bool(config: Any, attribute: Any, value: bool | None) -> None:
+    if value is not None and type(value) is not bool:
+        raise ValueError(f"{attribute.name}: expected True or False, found {value!r}")
+
+
 def _to_bytes(size: int | str) -> int:
     """Convert a quantity such as ``100Mi`` to bytes. Raises ``ValueError``."""
     try:
@@ -34,7 +39,7 @@ class Behaviour:
 
     - ``opens_after``: when it opens its ports and starts to respond.
     - ``ports``: the ports that it opens; empty means any port.
-    - ``hangs_after``: when it stops responding; None if never.
+    - ``hangs_after``: when it stops responding, while its ports stay open; None if never.
     - ``answers_in``: how long a response takes.
     - ``ends_after``, ``exit_code``: when it exits by itself, and with which code. With None, a
       server never exits, and the container of a Job or an init container may complete at any time.
@@ -43,6 +48,10 @@ class Behaviour:
     - ``memory``, ``leaks``: its initial memory use in bytes, and the growth per second.
     - ``disk``, ``writes``: its initial use of the node's disk in bytes, and the growth per second.
     - ``binds``: ports that it needs for itself. It exits if another container of its pod has one.
+    - ``accepts_after_sigterm``: False if it closes its ports at SIGTERM, and only finishes the
+      requests that are open. With True it accepts new ones until it exits. With None it does too,
+      but a pass that depends on this gives a warning.
+    - ``closes_after``: when it closes its ports and keeps running; None if never.
 
     A size may also be given as a quantity, such as ``"100Mi"``.
     """
@@ -60,6 +69,8 @@ class Behaviour:
     disk: int = field(default=0, converter=_to_bytes)
     writes: int = field(default=0, converter=_to_bytes)
     binds: tuple[int, ...] = ()
+    accepts_after_sigterm: bool | None = field(default=None, validator=_validate_optional_bool)
+    closes_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
 
 
 ANY_WORKLOAD = "*"
@@ -76,6 +87,7 @@ class Durations:
     - ``startup_from``: the time before which containers start at once, such as a warm-up's end.
     - ``fits_probes``: ``startup`` is shortened to what the startup and liveness probes allow.
     - ``obeys_probe_delays``: readiness waits for ``initialDelaySeconds`` even if ``startup`` is 0.
+    - ``accepts_after_sigterm``: as in :class:`Behaviour`.
     """
 
     startup: int = field(default=0, validator=_validate_nonnegative_seconds)
@@ -84,3 +96,4 @@ class Durations:
     startup_from: int = 0
     fits_probes: bool = False
     obeys_probe_delays: bool = False
+    accepts_after_sigterm: bool | None = None

@@ -7,6 +7,8 @@ to 0, or with 1 if its image is bad.
 
 from __future__ import annotations
 
+from attrs import field
+
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -51,6 +53,7 @@ class ContainerRun:
     - ``starting``: why a running container does not count as started yet:
       :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
+    - ``signalled_at``: when this run gets SIGTERM; None until the kubelet begins to stop it.
     """
 
     name: str
@@ -72,6 +75,7 @@ class ContainerRun:
     starting: str = ""
     ended_for: str = ""
     answered_in: tuple[tuple[Moment, int], ...] = ()
+    signalled_at: Moment | None = field(default=None, metadata={"digest": False})
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:
@@ -107,6 +111,7 @@ def mark_started(
         restarts=restarts,
         started_at=now,
         answered_in=(),
+        signalled_at=None,
         ends_with=code if runs_to_completion else None,
     )
 

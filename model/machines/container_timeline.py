@@ -14,6 +14,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun, mark_exited, mark_started
+from wavetank.model.machines.listening import silent_once_closed
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 
 SIGKILL_EXIT_CODE = 137
@@ -43,6 +44,7 @@ def with_scripted_timeline(
     if behaviour.hangs_after is not None:
         toggle_times.append(now + max(behaviour.hangs_after, behaviour.opens_after))
     run = evolve(run, behaviour=behaviour, answers=tuple(toggle_times), ends_at=None, ends_for="")
+    run = silent_once_closed(run)
     exit_after, code, reason = behaviour.ends_after, behaviour.exit_code, ""
     oom_after = _seconds_until_oom(behaviour, limit)
     if oom_after is not None and (exit_after is None or oom_after <= exit_after):
@@ -130,6 +132,8 @@ def schedule_graceful_stop(run: ContainerRun, hook: int, grace: int, now: int) -
     behaviour = run.behaviour
     stops_in = 0 if behaviour is None else behaviour.stops_in
     hook = min(hook, grace)
+    if behaviour is not None and (run.signalled_at is None or now + hook < run.signalled_at):
+        run = silent_once_closed(evolve(run, signalled_at=now + hook))
     kill_after = max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace
     exit_after = None if stops_in is None else hook + stops_in
     stop_after, code = (

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from wavetank.model.api.pod import Pod
+from wavetank.model.evolve import evolve
+from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import Moment
@@ -55,6 +57,24 @@ def is_responsive(run: ContainerRun, now: Moment) -> bool:
     """Return whether a container with scripted behaviour responds at this time."""
     # ``answers`` holds the times at which it alternately starts and stops responding.
     return sum(when <= now for when in run.answers) % 2 == 1
+
+
+def closing_time(run: ContainerRun) -> Moment | None:
+    """Return when a container closes its ports while it still runs, or None if it does not."""
+    behaviour, times = run.behaviour or Behaviour(), []
+    if behaviour.closes_after is not None:
+        times.append((run.started_at or 0) + behaviour.closes_after)
+    if behaviour.accepts_after_sigterm is False and run.signalled_at is not None:
+        times.append(run.signalled_at)
+    return min(times, default=None)
+
+
+def silent_once_closed(run: ContainerRun) -> ContainerRun:
+    """Return a container that responds only until it closes its ports."""
+    if (closes := closing_time(run)) is None or not run.answers:
+        return run
+    opens = run.answers[0]
+    return evolve(run, answers=(opens, max(opens, min((closes, *run.answers[1:])))))
 
 
 def is_listening_on(run: ContainerRun, port: int, now: Moment) -> bool:

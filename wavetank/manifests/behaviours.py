@@ -43,6 +43,10 @@ def _parse_behaviour_setting(key: str, word: str) -> tuple[str, Any]:
         raise ValueError(
             f"{key}: unknown setting {name!r}; choose from: {', '.join(fields_dict(Behaviour))}"
         )
+    if name == "accepts_after_sigterm":
+        if value not in ("true", "false"):
+            raise ValueError(f"{key}: {word!r}: expected true or false")
+        return name, value == "true"
     try:
         if name in ("ports", "binds"):
             return name, tuple(map(int, value.split(",")))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from attrs import frozen
+from attrs import field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.api.meta import controller_of, key_of
@@ -26,6 +26,13 @@ DEFAULT_MAX_SECONDS = {STARTUP: 30, SHUTDOWN: 30, RUN: 900, ENDPOINTS: DEFAULT_E
 """The upper end of each default range. The lower end is 0."""
 
 MAX_SECONDS = 7 * 86_400
+
+ACCEPTS_AFTER_SIGTERM = "accepts_after_sigterm"
+
+SETTINGS: dict[str, tuple[Any, ...]] = {ACCEPTS_AFTER_SIGTERM: (True, False)}
+"""The entries of the option that are not seconds, with their possible values."""
+
+OPTION_ENTRIES = (*DEFAULT_MAX_SECONDS, *SETTINGS)
 
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
 _EXAMPLE = '{"web": {"startup": (5, 60)}, "endpoints": 5}'
@@ -51,11 +58,13 @@ class DurationRanges:
     - ``endpoints``: the range of propagation, or None if there is no Service.
     - ``scripted``: the workloads whose ranges apply only once they run an image without a
       ``Behaviour``.
+    - ``settings``: the declared :data:`SETTINGS`, with the keys of ``by_workload``.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
     endpoints: Range | None
     scripted: tuple[str, ...] = ()
+    settings: Mapping[str, Mapping[str, Any]] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -63,6 +72,11 @@ class DurationRanges:
             yield from ((key, name, each) for name, each in own.items())
         if self.endpoints is not None:
             yield ANY_WORKLOAD, ENDPOINTS, self.endpoints
+
+    def setting(self, key: str, name: str) -> Any:
+        """Return what is declared for a workload, or else for all of them, or else None."""
+        shared = self.settings.get(ANY_WORKLOAD, {})
+        return self.settings.get(key, {}).get(name, shared.get(name))
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations whose range has more than one value."""
@@ -81,6 +95,7 @@ class DurationRanges:
                 **{name: pick(key, name, each) for name, each in own.items()},
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
                 obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
+                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM),
             )
             for key, own in self.by_workload.items()
         }
@@ -138,6 +153,7 @@ def duration_ranges(
         if each.kind in _WORKLOAD_KINDS and not _is_owned_by_workload(each):
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
     declared, endpoints = _parse_option(option, workloads)
+    settings = _parse_settings(option, workloads)
     shared = declared.get(ANY_WORKLOAD, {})
     defaults = {name: Range(0, DEFAULT_MAX_SECONDS[name]) for name in (STARTUP, SHUTDOWN, RUN)}
     ranges = {ANY_WORKLOAD: defaults | shared}
@@ -149,6 +165,11 @@ def duration_ranges(
                 own[name] = max(possible, own.get(name, possible))
         if is_scripted := all(_has_behaviour(config, each) for each in by_kind.values()):
             scripted.append(key)
+        if is_scripted and ACCEPTS_AFTER_SIGTERM in settings.get(key, {}):
+            raise BadInput(
+                f"durations: the image of {short_name(key)} has a Behaviour; "
+                f"set {ACCEPTS_AFTER_SIGTERM} there"
+            )
         for name in declared.get(key, {}).keys() - (() if is_scripted else own.keys()):
             why = f"it is a {workload.kind}" if own else "its readiness depends on its other pods"
             why = "its image has a Behaviour; set the duration there" if is_scripted else why
@@ -159,7 +180,7 @@ def duration_ranges(
         endpoints = Range(config.endpoint_lag, config.endpoint_lag, is_declared=True)
     if endpoints is None and any(each.kind == "Service" for each in objects):
         endpoints = Range(0, DEFAULT_MAX_SECONDS[ENDPOINTS])
-    return DurationRanges(ranges, endpoints, tuple(scripted))
+    return DurationRanges(ranges, endpoints, tuple(scripted), settings=settings)
 
 
 def _is_owned_by_workload(obj: Any) -> bool:
@@ -220,10 +241,10 @@ def _parse_option(
         raise BadInput(f"durations: expected a dict such as {_EXAMPLE}, found {option!r:.60}")
     declared: dict[str, dict[str, Range]] = {}
     endpoints = None
-    for name, value in option.items():
+    for name, value in _without_settings(option):
         if isinstance(value, Mapping):
             own = declared.setdefault(_workload_key(name, workloads), {})
-            own |= {key: _parse_range(key, each, f"{name}: ") for key, each in value.items()}
+            own |= {key: _parse_range(key, n, f"{name}: ") for key, n in _without_settings(value)}
         elif name == ENDPOINTS:
             endpoints = _parse_range(name, value)
         elif name in DEFAULT_MAX_SECONDS:
@@ -231,9 +252,29 @@ def _parse_option(
         else:
             raise BadInput(
                 f"durations: {name}: expected a dict of durations, as in {_EXAMPLE}"
-                f"{did_you_mean(str(name), DEFAULT_MAX_SECONDS)}"
+                f"{did_you_mean(str(name), OPTION_ENTRIES)}"
             )
     return declared, endpoints
+
+
+def _without_settings(entries: Mapping[Any, Any]) -> Iterator[tuple[Any, Any]]:
+    return (each for each in entries.items() if each[0] not in SETTINGS)
+
+
+def _parse_settings(option: Any, workloads: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the declared :data:`SETTINGS` by workload."""
+    found: dict[str, dict[str, Any]] = {}
+    nested = (each for each in _without_settings(option) if isinstance(each[1], Mapping))
+    for workload, entries in ((ANY_WORKLOAD, option), *nested):
+        for name in (each for each in SETTINGS if each in entries):
+            value, choices = entries[name], SETTINGS[name]
+            if type(value) is not type(choices[0]) or value not in choices:
+                raise BadInput(
+                    f"durations: {'' if entries is option else f'{workload}: '}{name}: "
+                    f"expected {' or '.join(map(repr, choices))}, found {value!r:.60}"
+                )
+            found.setdefault(_workload_key(workload, workloads), {})[name] = value
+    return found
 
 
 def _workload_key(name: Any, workloads: Mapping[str, Any]) -> str:
@@ -257,7 +298,7 @@ def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
     if name not in DEFAULT_MAX_SECONDS:
         raise BadInput(
             f"durations: {workload}unknown duration {name!r}"
-            f"{did_you_mean(str(name), DEFAULT_MAX_SECONDS)}; expected startup, shutdown or run"
+            f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected startup, shutdown or run"
         )
     ends = tuple(value) if isinstance(value, tuple | list) else (value, value)
     is_pair = len(ends) == 2 and all(type(each) is int for each in ends)

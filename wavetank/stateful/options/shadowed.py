@@ -15,7 +15,7 @@ from hypothesis.strategies import SearchStrategy
 
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.assumptions.assumptions import VARIABLE
-from wavetank.search.assumptions.durations import DEFAULT_MAX_SECONDS
+from wavetank.search.assumptions.durations import OPTION_ENTRIES
 from wavetank.stateful.options.mistakes import is_read_by_user, option_names
 
 
@@ -28,7 +28,7 @@ def _has_entry(is_like: Callable[[Any, Any], bool]) -> Callable[[Any], bool]:
 
 def _is_like_duration(key: Any, value: Any) -> bool:
     names = value if isinstance(value, Mapping) else (key,)
-    return any(name in DEFAULT_MAX_SECONDS for name in names)
+    return any(name in OPTION_ENTRIES for name in names)
 
 
 def _is_like_vary(value: Any) -> bool:
