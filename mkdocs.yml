@@ -78,6 +78,7 @@ nav:
       - docs/reference/cli.md
       - docs/reference/api.md
       - docs/reference/faults.md
+      - docs/reference/fields.md
       - docs/inputs.md
       - docs/reference/invariants.md
       - docs/reference/guarantees.md

@@ -38,6 +38,28 @@ spec:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [
+        ('["sleep 10"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep 10 &"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep $SHORT"]', "lengthen the preStop sleep"),
+        ('[sh, -c, "sleep $LONG"]', None),
+    ],
+)
+def test_a_hook_is_read_with_its_config_map(tmp_path, command, advice):
+    hook = f"lifecycle: {{preStop: {{exec: {{command: {command}}}}}}}"
+    fields = f"{hook}\n          envFrom: [{{configMapRef: {{name: c}}}}]\n          image:"
+    data = '{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {SHORT: "1", LONG: "9"}}'
+    (path := tmp_path / "shop.yaml").write_text(
+        SERVED.format(name="web").replace("image:", fields) + data
+    )
+    manifests = read_manifests([str(path)])
+    causes = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    assert [advice in each.suggestion for each in causes] == [True] * bool(advice)
+
+
+@pytest.mark.slow
 def test_pods_that_stop_immediately_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))

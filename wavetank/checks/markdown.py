@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from wavetank.checks.scope import describe_unmodelled_input
 from wavetank.checks.comparison.scope import count_by_severity
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
@@ -114,6 +115,7 @@ def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
     if (hunt := checked.result).episodes:
         yield "fault injection", f"{format_count(hunt.steps, 'step')}, seed {hunt.seed}"
     yield from (("not checked", each) for each in checked.gaps)
+    yield from describe_unmodelled_input(checked)
     yield from describe_acceptances(checked)
 
 

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.checks.runner import CheckResult
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.custom_pods import find_pod_field
@@ -45,6 +46,16 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
     yield from (("accepted, but not found", each) for each in checked.unused_acceptances)
 
 
+def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]:
+    """Unless the check has failed, yield a label and a list of ignored fields and unread hooks."""
+    found = () if checked.problems else _unmodelled(checked)
+    return describe_unmodelled(found, "succeed, and to wait long enough if nothing else sleeps")
+
+
+def _unmodelled(checked: CheckResult) -> list[Unmodelled]:
+    return sorted(find_unmodelled(checked.manifests.objects, checked.manifests.objects))
+
+
 def format_scope(checked: CheckResult) -> str:
     """Return the part of the summary that counts what was checked, skipped and excluded."""
     if checked.change and checked.change.why_empty:
@@ -75,6 +86,10 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         "operation_timelines": checked.timelines and checked.timelines.as_json(),
         "environments": list(checked.environments),
         "pods_not_simulated": _custom_resources_with_pods(checked),
+        "unmodelled": [
+            {"type": "hook" if each.is_hook else "field", "name": each.name, "object": each.owner}
+            for each in _unmodelled(checked)
+        ],
         "unread": [
             {
                 "name": each.title,

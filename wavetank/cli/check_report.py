@@ -8,6 +8,7 @@ from pathlib import Path
 
 from attrs import define
 
+from wavetank.checks.scope import describe_unmodelled_input
 from wavetank.checks.findings import (
     ManifestFinding,
     Severity,
@@ -231,6 +232,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     if not checked.result.traces:
         yield from format_hunt_coverage(checked.result)
     yield from map(": ".join, checked.change.lines() if checked.change else ())
+    yield from map(": ".join, describe_unmodelled_input(checked))
     yield from map(": ".join, describe_acceptances(checked))
     if checked.timelines:
         yield f"operation timelines: {checked.timelines.describe()}"

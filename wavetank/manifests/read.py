@@ -10,6 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.manifests.field_table import is_modelled
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
@@ -53,17 +54,6 @@ _FULLY_READ_CLASSES = (
     ResourceQuota,
 )
 """Classes whose untyped fields the API server reads, so they are not reported as ignored."""
-
-_USED_UNTYPED_FIELDS = re.compile(
-    r"\b(volumes|hostNetwork|dns(Policy|Config)|hostAliases|serviceAccount(Name)?|(priority|runtime)ClassName)$"
-    r"|\b((mis)?matchLabelKeys|preemptionPolicy|resourceClaims|resources\.claims)$"
-    r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
-    r"|\b(containers|initContainers)\."
-    r"(env|envFrom|lifecycle|startupProbe|volumeMounts"
-    r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
-    r"|terminationGracePeriodSeconds))$"
-)
-"""Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
 _KINDS_ALLOWING_DUPLICATES = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret"),
@@ -202,7 +192,7 @@ def read_documents(
             if resolved.acted_on and not isinstance(obj, _FULLY_READ_CLASSES)
             else ()
         ):
-            if _USED_UNTYPED_FIELDS.search(path) or path.startswith("status."):
+            if path.startswith("status.") or is_modelled(obj.kind, path):
                 continue
             if has_field(item, path.split(".")):
                 ignored[path] = ignored.get(path, 0) + 1

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
@@ -109,6 +110,7 @@ class Kubectl:
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
         results = list(map(self._apply, manifests))
+        self._note_unmodelled(m.obj for m, r in zip(manifests, results, strict=True) if r is not None)
         return None not in results and any(results)
 
     def scale(
@@ -150,7 +152,9 @@ class Kubectl:
             checked_quantity("set_load", name, amount)
         loads = {LOAD_ANNOTATION_PREFIX + name: str(amount) for name, amount in metrics.items()}
         edit = ObjectPatch(kind, key, {"metadata": {"annotations": loads}})
-        return self._patch(edit)
+        has_changed = self._patch(edit)
+        self._note_unmodelled(filter(None, [self._plane.object(kind, key)]))
+        return has_changed
 
     def set_behaviour(
         self, image: str, *, answers_in: int | None = None, memory: int | str | None = None
@@ -340,6 +344,10 @@ class Kubectl:
     def _note_names(self, obj: str | KubeObject, namespace: str | None) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
+
+    def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
+        found = find_unmodelled(written, self._plane.objects("ConfigMap"))
+        self._execution.kubectl_calls.unmodelled |= found
 
     def _note_nodes(self) -> None:
         if (watcher := self._execution.setup.watcher) is not None:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from attrs import define, evolve, field
 
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.core.proofs.refinement import (
     RefinementCoverage,
     count_run_coverage,
@@ -220,6 +221,7 @@ class MachineTotals:
                 f"not converged at the end of {format_count(self.unrecovered.total(), 'run')}, "
                 f"which Kubernetes allows there; for example, {example}"
             )
+        yield from _describe_unmodelled(self.requests.unmodelled)
         if self.defers_built_ins:
             yield _MODEL_NOT_CHECKED
         if self.cluster:
@@ -249,6 +251,10 @@ class MachineTotals:
         if not self.invariants and not self.has_assertions:
             return "it checks no invariant; add one, or widen only_invariants"
         return ""
+
+
+def _describe_unmodelled(found: Iterable[Unmodelled]) -> Iterator[str]:
+    return map(": ".join, describe_unmodelled(found, "succeed at once, or after hook_takes"))
 
 
 def _format_counts(counts: dict[str, int]) -> str:
@@ -314,6 +320,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             frozenset(),
             setup.notes,
             calls={name: 0 for name in own.rules if name not in own.initializers},
+            requests=KubectlCallStats(unmodelled=setup.unmodelled),
             own_invariants=names,
             unevaluated=set(names),
             own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
@@ -357,6 +364,8 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
+    unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
+    line = "; ".join((line, *_describe_unmodelled(unmodelled)))
     granted = cluster.granted if (cluster := cluster_config(run.config)) else ()
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 

@@ -18,6 +18,7 @@ from attrs import define, field
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import Bundle
 
+from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput
@@ -106,11 +107,13 @@ class KubectlCallStats:
     - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
       number that had nothing to change.
     - ``rejected``: how often each other one was rejected, by its message.
+    - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
     """
 
     accepted: int = 0
     unchanged: int = 0
     rejected: Counter[str] = field(factory=Counter)
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
     @property
     def are_all_rejected(self) -> bool:
@@ -122,6 +125,7 @@ class KubectlCallStats:
         self.accepted += other.accepted
         self.unchanged += other.unchanged
         self.rejected += other.rejected
+        self.unmodelled |= other.unmodelled
 
     def describe_rejections(self) -> str:
         """Return the reason for failing a test all of whose requests were rejected."""

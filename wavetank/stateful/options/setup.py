@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
+from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.core.extensions import load_extensions
 from wavetank.core.extensions.validation import check_invariants
@@ -94,6 +95,7 @@ class MachineSetup:
       what chooses among the possible disturbances.
     - ``selected``: the invariants that the options select, whether ``start`` checks them or not.
     - ``defers_built_ins``: whether ``start`` checks the user's alone, in a test of an application.
+    - ``unmodelled``: the ignored fields and unread hooks of the initial objects.
     """
 
     start: Run[Any]
@@ -112,6 +114,7 @@ class MachineSetup:
     select: Callable[[list[Action]], list[Action]] | None = None
     selected: SelectedInvariants | None = None
     defers_built_ins: bool = False
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
 
 def load_machine_setup(machine: Any) -> MachineSetup:
@@ -185,6 +188,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
     generates = restrictions if generates_clusters(machine) else None
+    fixed = None if generates else cluster
+    objects = (*fixed.objects, *fixed.edits, *(fixed.running or ())) if fixed else ()
     has_claims = own.invariants or own.has_teardown or machine.refine
     claims = user_invariant_checker(
         start.checker, bool(has_claims), checks_the_model=defect is not None
@@ -199,6 +204,7 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         claims=start.checker if defers else claims,
         selected=selected,
         defers_built_ins=defers,
+        unmodelled=find_unmodelled(objects, objects),
     )
 
 
