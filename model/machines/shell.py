@@ -1,9 +1,10 @@
 """How long a command in a container takes, as far as its text and its variables show.
 
 A command is a list of arguments. Only a shell that is given ``-c`` reads one as a script, which is
-interpreted here with a clock that only ``sleep`` advances. Any other program is assumed to take no
-time and to succeed, and is reported as unread. Where an ``if``, a loop or a ``test`` depends on
-something unread, both outcomes are tried and the shorter time counts.
+interpreted here with a clock that only ``sleep`` advances. Any other program is reported as
+unread. It is assumed to succeed, to take no time, and to run a ``sleep`` or a shell among its
+arguments. Where an ``if``, a loop or a ``test`` depends on something unread, both outcomes are
+tried and the shorter time counts.
 
 ``sh`` is read as dash, and ``sleep`` as that of GNU coreutils. Every image is assumed to have both.
 """
@@ -33,6 +34,7 @@ _NOT_FOUND, _TIMED_OUT = 127, 124
 _MILLISECONDS = {"": 1000, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 _ASSIGNMENT_RE = re.compile(r"[A-Za-z_]\w*=")
 _SHELLS = ("sh", "dash", "ash", "bash", "ksh", "zsh")
+_READABLE_RE = re.compile(rf"(/\S*/)?(sleep|{'|'.join(_SHELLS)})")
 _WRAPPERS = ("env", "nohup", "busybox", "command", "time", "nice", "tini", "dumb-init")
 _WITHOUT_EFFECT = (":", "true", "printf", "date", "cd", "trap", "umask", "logger")
 _INSTANT_PROGRAMS = frozenset({"touch", "rm", "mv", "mkdir", "kill", "pkill", "killall"})
@@ -155,7 +157,7 @@ class _Shell:
         if script in self.variables:
             return ""
         child = self._fork(output=[])
-        child._run_script(script, _Context.TESTED)
+        self.status = child._run_script(script, _Context.TESTED)
         return "\n".join(child.output)
 
     def _fork(self, **changes: object) -> _Shell:
@@ -246,6 +248,8 @@ class _Shell:
         for name, _, value in (each.partition("=") for each in words[:count]):
             shell.variables[name] = expand_text(value, shell)
             shell.exported |= {name} if arguments else set()
+        if not arguments and re.search(r"\$\((?!\()|`", "".join(words)):
+            return self.status  # that of the last command substitution
         return shell._run_builtin(arguments, context)
 
     def _run_builtin(self, arguments: Sequence[str], context: _Context) -> int:
@@ -299,6 +303,8 @@ class _Shell:
         if re.search(r"\s", path) or not name:
             self.trial.only_sleeps &= "sleep" in path
             return _NOT_FOUND
+        while name == "timeout" and rest and rest[0].startswith("-"):
+            del rest[: 2 if rest[0] in ("-s", "-k") else 1]
         if name == "sleep":
             return self._sleep(rest[rest[:1] == ["--"] :])
         if name in _SHELLS:
@@ -326,9 +332,11 @@ class _Shell:
             self.output += map(str, range(int(rest[0]) if rest[1:] else 1, int(rest[-1]) + 1))
             return 0
         elif name in ("echo", "false", *_WITHOUT_EFFECT):
-            self.output.append(" ".join(rest) if name == "echo" else UNKNOWN)
+            self.output.append(" ".join(rest) if name == "echo" else UNKNOWN * (name != "false"))
             self.trial.only_sleeps = False
             return int(name == "false")
+        elif starts := [n for n, each in enumerate(rest) if _READABLE_RE.fullmatch(each)]:
+            self.run_program(rest[starts[0] :], context)  # as in ``gosu app sleep 10``
         self.trial.unread["a variable command" if UNKNOWN in name else name] = None
         self.output.append(UNKNOWN)
         return self.trial.guess(" ".join(arguments)) if _Context.BRANCHING in context else 0

@@ -78,7 +78,9 @@ def _substitute(part: str, scope: Scope) -> str:
         return part[1:].strip("\n")
     if part.startswith("$(("):
         text = expand_text(part[3:-2], scope)
-        return _calculate(re.sub(r"[A-Za-z_]\w*", lambda n: scope.value_of(n[0]) or UNKNOWN, text))
+        return _calculate(
+            re.sub(r"[A-Za-z_]\w*", lambda n: _substitute(f"${n[0]}", scope) or "0", text)
+        )
     if part[0] == "`" or part[1] == "(":
         return scope.output_of(part.removeprefix("$")[1:-1])
     if not (parameter := _PARAMETER_RE.fullmatch(part[2:-1] if part[1] == "{" else part[1:])):

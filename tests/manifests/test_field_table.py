@@ -58,7 +58,9 @@ def test_every_entry_is_a_field_of_the_schema():
 @pytest.mark.slow
 def test_the_model_mentions_every_modelled_field_outside_its_schema_and_validation():
     skipped = re.compile("/schema/|validation|client_rules|feature_gates|/raft/|/etcd/")
-    source = "".join(t for n, t in TEXTS.items() if n.startswith("model/") and not skipped.search(n))
+    source = "".join(
+        t for n, t in TEXTS.items() if n.startswith("model/") and not skipped.search(n)
+    )
     words = {each.replace("_", "").lower() for each in re.findall(r'[."](\w+)', source)}
     entries = [each for row in field_table().values() for each in row if each.status == MODELLED]
     assert [each.field for each in entries if each.field.lower() not in words] == []
@@ -67,7 +69,12 @@ def test_the_model_mentions_every_modelled_field_outside_its_schema_and_validati
 
 def ignored_in(kind, spec, **metadata):
     version = next(v for v, kinds in reversed(CLASSIFIED_KINDS.items()) if kind in kinds)
-    data = {"apiVersion": version, "kind": kind, "metadata": {"name": "a", **metadata}, "spec": spec}
+    data = {
+        "apiVersion": version,
+        "kind": kind,
+        "metadata": {"name": "a", **metadata},
+        "spec": spec,
+    }
     (obj,) = read_manifests_text([("a.yaml", yaml.safe_dump(data))]).objects
     return sorted(ignored_fields_of(obj))
 

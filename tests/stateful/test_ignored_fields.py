@@ -34,7 +34,10 @@ SERVICE = {
     "spec": {"selector": {"app": "web"}, "ports": [{"port": 80}], "externalIPs": ["192.0.2.1"]},
 }
 FIELDS = "ignored fields: externalIPs (front), imagePullPolicy (web)"
-HOOKS = "not read in hooks, and assumed to succeed at once, or after hook_takes: drain (web)"
+HOOKS = (
+    "not read in hooks, and assumed to leave the server running and to succeed at once, or after "
+    "hook_takes: drain (web)"
+)
 
 
 @pytest.fixture
@@ -46,7 +49,9 @@ def path(tmp_path):
 def test_a_plain_test_names_them_also_for_applied_and_patched_objects(tank_simulation, path):
     cluster = tank_simulation(path)
     cluster.kubectl.apply(SERVICE)
-    cluster.kubectl.patch("web", {"spec": {"template": {"spec": {"securityContext": {"fsGroup": 1}}}}})
+    cluster.kubectl.patch(
+        "deployment/web", {"spec": {"template": {"spec": {"securityContext": {"fsGroup": 1}}}}}
+    )
     expected = f"; {FIELDS}, securityContext.fsGroup (web); {HOOKS}"
     assert expected in describe_plain_run("test", cluster)
 

@@ -5,13 +5,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.scope import describe_unmodelled_input
 from wavetank.checks.comparison.scope import count_by_severity
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
 from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.runner import CheckResult
-from wavetank.checks.scope import describe_acceptances, format_scope, pass_verdict_caveats
+from wavetank.checks.scope import (
+    describe_acceptances,
+    describe_unmodelled_input,
+    format_scope,
+    pass_verdict_caveats,
+)
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.core.support.log_commands import escape_log_commands
 from wavetank.invariants.plurals import abbreviate_names, format_count

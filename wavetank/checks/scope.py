@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.checks.runner import CheckResult
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.custom_pods import find_pod_field
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 
@@ -49,7 +49,7 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
 def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]:
     """Unless the check has failed, yield a label and a list of ignored fields and unread hooks."""
     found = () if checked.problems else _unmodelled(checked)
-    return describe_unmodelled(found, "succeed, and to wait long enough if nothing else sleeps")
+    return describe_unmodelled(found, "wait long enough if nothing else sleeps")
 
 
 def _unmodelled(checked: CheckResult) -> list[Unmodelled]:

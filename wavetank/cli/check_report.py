@@ -8,7 +8,6 @@ from pathlib import Path
 
 from attrs import define
 
-from wavetank.checks.scope import describe_unmodelled_input
 from wavetank.checks.findings import (
     ManifestFinding,
     Severity,
@@ -21,6 +20,7 @@ from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import WHOLE_CLUSTER_SECONDS_PER_POD, CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
+    describe_unmodelled_input,
     format_scope,
     format_unread_counts,
     pass_verdict_caveats,

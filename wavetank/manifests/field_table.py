@@ -12,7 +12,7 @@ from typing import Any
 import yaml
 from attrs import frozen
 
-from wavetank.model.api.kinds import KubeObject
+from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
 

@@ -21,6 +21,7 @@ ObjectMeta:
     creationTimestamp deletionTimestamp deletionGracePeriodSeconds
     annotations=controller.kubernetes.io/pod-deletion-cost
     annotations=service.kubernetes.io/topology-mode
+    annotations=service.kubernetes.io/topology-aware-hints
     annotations=kubectl.kubernetes.io/restartedAt
   no effect: annotations managedFields selfLink
   ignored:

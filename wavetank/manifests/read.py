@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -10,7 +9,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.manifests.field_table import is_modelled
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
@@ -26,6 +24,7 @@ from wavetank.manifests.decoding import ErrorFilter as ErrorFilter
 from wavetank.manifests.decoding import field_warnings, find_custom_kinds, has_field, read_object
 from wavetank.manifests.decoding import read_built_in_object as read_built_in_object
 from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.field_table import is_modelled
 from wavetank.manifests.files import read_manifest_texts, render_command_hint
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (

@@ -9,11 +9,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
@@ -110,7 +110,9 @@ class Kubectl:
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
         results = list(map(self._apply, manifests))
-        self._note_unmodelled(m.obj for m, r in zip(manifests, results, strict=True) if r is not None)
+        self._note_unmodelled(
+            m.obj for m, r in zip(manifests, results, strict=True) if r is not None
+        )
         return None not in results and any(results)
 
     def scale(

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import define, evolve, field
 
-from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.core.proofs.refinement import (
     RefinementCoverage,
     count_run_coverage,
@@ -20,6 +19,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.execution.execution import KubectlCallStats

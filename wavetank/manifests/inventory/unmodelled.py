@@ -29,7 +29,9 @@ class Unmodelled(NamedTuple):
 def find_unmodelled(objects: Iterable[Any], context: Iterable[Any]) -> frozenset[Unmodelled]:
     """Return what the model leaves out of these objects. ``context`` has their ConfigMaps."""
     data: dict[str, ConfigMapData] = {}
-    for meta, values in ((each.metadata, each.data) for each in context if each.kind == "ConfigMap"):
+    for meta, values in (
+        (each.metadata, each.data) for each in context if each.kind == "ConfigMap"
+    ):
         data[meta.namespace] = data.get(meta.namespace, FrozenMap()).set(meta.name, values)
     objects = list(objects)
     uids = {each.metadata.uid for each in objects}
@@ -62,7 +64,7 @@ def describe_unmodelled(found: Iterable[Unmodelled], hook_time: str) -> Iterator
     owners: dict[bool, dict[str, list[str]]] = {}
     for each in sorted(found):
         owners.setdefault(each.is_hook, {}).setdefault(each.name, []).append(each.owner)
+    hooks = f"not read in hooks, and assumed to leave the server running and to {hook_time}"
     for is_hook, by_name in owners.items():
-        label = f"not read in hooks, and assumed to {hook_time}" if is_hook else "ignored fields"
         parts = (f"{k} ({join_first(v, MAX_LISTED_OWNERS)})" for k, v in by_name.items())
-        yield label, ", ".join(parts)
+        yield hooks if is_hook else "ignored fields", ", ".join(parts)

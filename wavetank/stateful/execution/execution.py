@@ -18,13 +18,13 @@ from attrs import define, field
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import Bundle
 
-from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
+from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter

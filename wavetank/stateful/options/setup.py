@@ -12,7 +12,6 @@ from typing import Any, TypeAlias
 from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
-from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.core.extensions import load_extensions
 from wavetank.core.extensions.validation import check_invariants
@@ -36,6 +35,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster, resolve_quorums
+from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
