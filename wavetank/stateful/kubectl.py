@@ -154,9 +154,7 @@ class Kubectl:
             checked_quantity("set_load", name, amount)
         loads = {LOAD_ANNOTATION_PREFIX + name: str(amount) for name, amount in metrics.items()}
         edit = ObjectPatch(kind, key, {"metadata": {"annotations": loads}})
-        has_changed = self._patch(edit)
-        self._note_unmodelled(filter(None, [self._plane.object(kind, key)]))
-        return has_changed
+        return self._patch(edit)
 
     def set_behaviour(
         self, image: str, *, answers_in: int | None = None, memory: int | str | None = None
@@ -205,7 +203,9 @@ class Kubectl:
             edit = ObjectPatch(
                 kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
             )
-        return self._patch(edit)
+        has_changed = self._patch(edit)
+        self._note_unmodelled(filter(None, [self._plane.stored_object(kind, key)]))
+        return has_changed
 
     def delete(
         self, obj: str | KubeObject, *, force: bool = False, namespace: str | None = None
@@ -348,7 +348,7 @@ class Kubectl:
             watcher.note_names([obj], namespace)
 
     def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
-        found = find_unmodelled(written, self._plane.objects("ConfigMap"))
+        found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
         self._execution.kubectl_calls.unmodelled |= found
 
     def _note_nodes(self) -> None:
