@@ -398,6 +398,20 @@ def explain_requests(cluster):
 
 
 @pytest.mark.parametrize(
+    ("command", "text"),
+    [
+        (["sleep 10"], 'its preStop command ["sleep 10"] ends at once'),
+        (["sh", "-c", "until idle; do sleep 5; done"], "depends on idle, which cannot be read"),
+    ],
+)
+def test_stale_route_says_why_a_hook_takes_no_time(tank_simulation, command, text):
+    web = workload("web", 2, {"lifecycle": {"preStop": {"exec": {"command": command}}}})
+    cluster = start(tank_simulation, web, service("web"), endpoint_lag=8)
+    cluster.kubectl.set_image("web", "web:v2")
+    assert text in explain_requests(cluster).causes[0].text
+
+
+@pytest.mark.parametrize(
     ("sleep", "grace", "text", "line"),
     [
         (0, 30, "it has no preStop hook", "- image: web:v1"),
