@@ -66,16 +66,18 @@ def command_time(arguments: tuple[str, ...], environment: FrozenMap[str, str]) -
 
     An environment with the name ``UNKNOWN`` may have further variables.
     """
-    trial, times = _Trial(), list[int]()
+    trial, times = _Trial(), list[tuple[int, bool]]()
     while len(times) < 2 ** min(len(trial.guesses), _MAX_GUESSES):
         trial = evolve(trial, outcomes=len(times), now=0, commands=0)
         try:
             _Shell(trial, dict(environment), {*environment}).run_program(arguments, _Context(0))
+            times.append((trial.now, False))
         except (_TooLong, RecursionError):
-            trial.unread["a long loop"] = None
-        times.append(trial.now)
-    seconds = min(min(times) // 1000, FOREVER_SECONDS)
-    return CommandTime(seconds, tuple(trial.unread), trial.only_sleeps and not trial.unread)
+            times.append((trial.now, True))
+    milliseconds, was_cut_off = min(times)
+    unread = (*trial.unread, *["a long loop"] * was_cut_off)
+    seconds = min(milliseconds // 1000, FOREVER_SECONDS)
+    return CommandTime(seconds, unread, trial.only_sleeps and not unread)
 
 
 def _parse_milliseconds(text: str) -> int | None:

@@ -143,7 +143,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
         ("if busy; then sleep 20; else sleep 15; fi", 15, "busy"),
         ("[ -f /tmp/skip ] && exit; sleep 10", 0, "a test"),
         ("sleep $FROM_THE_IMAGE", 0, "the duration of a sleep"),
-        ("sleep $(cat /etc/delay)", 0, "the duration of a sleep"),
+        ("N=$(cat /etc/delay); sleep 1", 1, "cat"),
         ("sleep $((1 / 0))", 0, "the duration of a sleep"),
         ("case $A in a) sleep 9;; esac; sleep 2", 2, "case"),
         ("sleep 2\nsleep 10; echo 'unclosed", 2, "the script's syntax"),
@@ -155,7 +155,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
 def test_what_cannot_be_read_is_named_and_adds_no_time(script, seconds, unread):
     time = read_hook(with_hook(["sh", "-c", script]), PRE_STOP)
     assert time.seconds == seconds
-    assert unread in time.unread
+    assert time.unread == (unread,)
 
 
 @pytest.mark.parametrize(("script", "seconds"), [("drain", 7), ("touch /tmp/stop", 0)])
