@@ -10,7 +10,9 @@ import subprocess
 import sys
 import threading
 import warnings
+from collections import Counter
 from contextlib import nullcontext
+from functools import cache, lru_cache, wraps
 from itertools import count
 from pathlib import Path
 from unittest.mock import Mock
@@ -217,6 +219,38 @@ def test_changes_of_shared_objects_are_noticed():
         assert not shared.obstacle and not shared.has_changed()
         change()
         assert shared.has_changed()
+
+
+@pytest.mark.parametrize(
+    "decorator, is_filled", [(cache, False), (cache, True), (lru_cache(maxsize=2), False)]
+)
+def test_a_change_behind_a_cached_function_is_noticed(decorator, is_filled):
+    counts = decorator(lambda: Counter())
+    if is_filled:
+        counts()
+    shared = SharedState(KubeMachine, [lambda: counts()])
+    assert not shared.obstacle and not shared.has_changed()
+    counts()
+    assert shared.has_changed() != is_filled
+    counts()["runs"] += 1
+    assert shared.has_changed()
+
+
+def test_the_results_in_a_bounded_cache_keep_a_test_in_one_process():
+    counts = lru_cache(maxsize=2)(lambda: Counter())
+    counts()
+    shared = SharedState(KubeMachine, [lambda: counts()])
+    counts()["runs"] += 1
+    assert shared.obstacle or shared.has_changed()  # Python versions differ in what they show
+
+
+def test_a_change_in_the_closure_of_a_librarys_decorator_is_noticed():
+    library = {"__name__": "json"}
+    exec("def remember(f, seen): return lambda: seen.setdefault(0, f())", library)
+    counts = wraps(is_cordoned)(library["remember"](Counter, {0: Counter()}))
+    shared = SharedState(KubeMachine, [counts])
+    counts()["runs"] += 1
+    assert shared.has_changed()
 
 
 def test_effects_that_cannot_be_noticed_keep_a_test_in_one_process(tmp_path):

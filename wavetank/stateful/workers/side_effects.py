@@ -140,11 +140,16 @@ class SharedState:
             _reject_programs(module)
             if self._is_users(module):
                 return ((each, True) for each in self._visit_function(value))
-            return ((each, False) for each in value.__closure__ or ())
+            # A library's decorator, such as a cache, keeps the state of the function that it wraps.
+            is_wrapper = _package(module) not in _FRAMEWORKS and self._wraps_users_code(value)
+            return ((each, is_wrapper) for each in value.__closure__ or ())
         if cls is BuiltinFunctionType:
             return [(value.__self__, is_shared)]
         if hasattr(cls, "cache_info"):  # the result of functools.cache
-            return [(getattr(value, "__wrapped__", None), True)]
+            if _package(getattr(value, "__module__", None) or "") in _FRAMEWORKS:
+                return ()
+            self._watch(value)
+            return ((each, True) for each in gc.get_referents(value))
         _reject_programs(cls.__module__)
         if _package(cls.__module__) in _FRAMEWORKS:
             return ((each, False) for each in gc.get_referents(value))
@@ -156,6 +161,10 @@ class SharedState:
                 self._watch(value)
             return ((each, True) for each in gc.get_referents(value))
         return ((each, False) for each in gc.get_referents(value) if cls in _TRANSPARENT)
+
+    def _wraps_users_code(self, function: FunctionType) -> bool:
+        module = function.__module__  # functools.wraps copies it
+        return hasattr(function, "__wrapped__") and bool(module) and self._is_users(module)
 
     def _visit_class(self, cls: type) -> Iterator[object]:
         if self._is_users(cls.__module__):
