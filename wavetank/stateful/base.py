@@ -46,6 +46,7 @@ from wavetank.stateful.options.request_claims import install_claims
 from wavetank.stateful.phases.context import MachineTest, current_test
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.support.example_database import read_former_database_keys
 from wavetank.stateful.support.user_source import is_result_used
 from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
@@ -147,6 +148,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         if "__init__" in vars(cls):
             cls.__init__ = _ending_construction(cls.__init__)  # type: ignore[method-assign]
 
+    # This signature is part of every machine's key in users' example databases.
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         machine = super().__new__(cls)
         machine._wavetank_factory = partial(cls, *args, **kwargs)
@@ -300,6 +302,9 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     def has_own_rules(cls) -> bool:
         """Return whether the user has added rules or initializers."""
         return bool(definitions_of(cls).rules)
+
+
+read_former_database_keys(ModelMachine)
 
 
 def _ending_construction(initialize: Callable[..., None]) -> Callable[..., None]:

@@ -1,0 +1,83 @@
+"""Failures that earlier releases stored in Hypothesis's example database fail again."""
+
+import shutil
+import sys
+from importlib.util import module_from_spec, spec_from_file_location
+from unittest import SkipTest
+
+import pytest
+from hypothesis import HealthCheck, Phase, settings
+from hypothesis.database import DirectoryBasedExampleDatabase, ReadOnlyDatabase
+from hypothesis.errors import Unsatisfiable
+from hypothesis.internal.reflection import function_digest
+from hypothesis.stateful import get_state_machine_test, run_state_machine_as_test
+
+from tests.compat.fixtures import FIFTH, FOURTH, frozen
+from wavetank.stateful.runner import run_machine_test
+
+STORED = [
+    pytest.param(release, name, id=f"{release.name}-{name}")
+    for release in (FOURTH, FIFTH)
+    for name in frozen(release / "example_database", "keys")
+    if name != "Shop"
+]
+
+
+@pytest.fixture
+def stored(tmp_path, monkeypatch):
+    """Return a release's machine, and a copy of its database for the installed Hypothesis."""
+
+    def load(release, name):
+        folder = release / "example_database"
+        spec = spec_from_file_location("stored_machines", folder / "stored_machines.py")
+        monkeypatch.setitem(sys.modules, spec.name, module := module_from_spec(spec))
+        spec.loader.exec_module(module)
+        machine = getattr(module, name)
+        database = DirectoryBasedExampleDatabase(
+            shutil.copytree(folder / "examples", tmp_path / "examples")
+        )
+        keys = frozen(folder, "keys")[name]
+        test = get_state_machine_test(machine).hypothesis.inner_test
+        test._hypothesis_internal_add_digest = bytes.fromhex(keys["digest"])
+        for suffix in (b"", b".secondary"):
+            saved = bytes.fromhex(keys["key"]) + suffix
+            for value in list(database.fetch(saved)):
+                database.move(saved, function_digest(test) + suffix, value)
+        return machine, database
+
+    return load
+
+
+def only_reuse(database):
+    return settings(
+        settings.get_profile("default"),
+        database=database,
+        derandomize=False,
+        phases=[Phase.reuse],
+        stateful_step_count=50,
+        deadline=None,
+        suppress_health_check=list(HealthCheck),
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release, name", STORED)
+def test_a_stored_failure_is_repeated_without_a_search(stored, release, name):
+    machine, database = stored(release, name)
+    wanted = only_reuse(ReadOnlyDatabase(database))
+    with pytest.raises((AssertionError, SkipTest)) as failure:  # the second, if none is found
+        if name in ("WithoutRunner", "SlowStart"):  # the margin of the second takes long
+            run_state_machine_as_test(machine, settings=wanted)
+        else:
+            run_machine_test(machine, wanted)
+    assert failure.value.wavetank_trace.invariant in machine.own_names()
+
+
+@pytest.mark.slow
+def test_a_failure_under_the_former_key_is_deleted_once_it_is_fixed(stored):
+    machine, database = stored(FOURTH, "Timeline")
+    machine.faults = {"crash_node": 0}
+    with pytest.raises(Unsatisfiable):  # the stored choices end where the failure was
+        run_state_machine_as_test(machine, settings=only_reuse(database))
+    with pytest.raises(SkipTest):
+        run_state_machine_as_test(machine, settings=only_reuse(database))

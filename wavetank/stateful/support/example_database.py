@@ -1,0 +1,73 @@
+"""Lets Hypothesis find the examples that releases before 0.4.0 stored for a machine.
+
+The database key of a machine depends on its signature, which was that of ``__init__`` and is that
+of ``ModelMachine.__new__`` since 0.4.0. Examples are saved under the present key, and read and
+deleted under both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import wraps
+from inspect import Signature
+from typing import Any
+
+from hypothesis import settings, stateful
+from hypothesis.database import ExampleDatabase
+from hypothesis.internal.reflection import function_digest
+
+_FORMER_SIGNATURE = Signature(return_annotation="None")
+
+
+class _DatabaseWithFormerKey(ExampleDatabase):
+    """A view of a database in which ``key`` also has the examples of ``former_key``."""
+
+    def __init__(self, database: ExampleDatabase, key: bytes, former_key: bytes) -> None:
+        super().__init__()
+        self._database, self._key, self._former_key = database, key, former_key
+
+    def _keys(self, key: bytes) -> list[bytes]:
+        """Hypothesis appends suffixes to a test's key, such as ``.secondary``."""
+        return list(dict.fromkeys((key, key.replace(self._key, self._former_key))))
+
+    def save(self, key: bytes, value: bytes) -> None:
+        self._database.save(key, value)
+
+    def fetch(self, key: bytes) -> Iterable[bytes]:
+        return {value for each in self._keys(key) for value in self._database.fetch(each)}
+
+    def delete(self, key: bytes, value: bytes) -> None:
+        for each in self._keys(key):
+            self._database.delete(each, value)
+
+
+def read_former_database_keys(base: type) -> None:
+    """Give every test of a subclass of ``base`` its former examples too.
+
+    ``run_state_machine_as_test`` calls no method of a machine before it has read the database, so
+    this wraps the function that builds its test. Tests of other classes are left as they are.
+    """
+    build_test: Callable[..., Any] = stateful.get_state_machine_test
+
+    @wraps(build_test)
+    def build(state_machine_factory: Any, **options: Any) -> Any:
+        machine = state_machine_factory
+        test = build_test(machine, **options)
+        wanted: settings = test._hypothesis_internal_use_settings
+        is_ours = isinstance(machine, type) and issubclass(machine, base)
+        if not is_ours or wanted.database is None or hasattr(machine, "__signature__"):
+            return test
+        machine.__signature__ = _FORMER_SIGNATURE
+        try:
+            former = build_test(machine, **options)
+        finally:
+            del machine.__signature__
+        database = _DatabaseWithFormerKey(wanted.database, _key_of(test), _key_of(former))
+        test._hypothesis_internal_use_settings = settings(wanted, database=database)
+        return test
+
+    stateful.get_state_machine_test = build
+
+
+def _key_of(test: Any) -> bytes:
+    return function_digest(test.hypothesis.inner_test)
