@@ -25,6 +25,7 @@ from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import encode_scope, format_scope
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.trace import Trace
 from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.located_yaml import SourceLocation
@@ -282,6 +283,9 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
         f"\noperation timelines: {checked.timelines.describe()}" if checked.timelines else ""
     )
     Xml.SubElement(suite, "system-out").text = format_scope(checked) + timelines
+    for element in suite.iter():
+        element.text = element.text and escape_output(element.text)
+        element.attrib = {name: escape_output(value) for name, value in element.items()}
     Xml.indent(suite)
     # XML 1.0 cannot represent most control characters, not even as character references.
     text = _INVALID_XML_CHARACTERS.sub(

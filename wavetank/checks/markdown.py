@@ -12,7 +12,7 @@ from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import describe_acceptances, format_scope, pass_verdict_caveats
 from wavetank.checks.severities import ROUTINE_NOTES
-from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.safe_text import escape_output
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.origins import format_location
 
@@ -42,7 +42,7 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
         f"- {label.capitalize()}: {_escape_markdown(text)}"
         for label, text in _coverage_rows(checked)
     )
-    return escape_log_commands("\n".join(lines))
+    return escape_output("\n".join(lines))
 
 
 def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:

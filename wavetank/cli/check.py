@@ -69,7 +69,6 @@ from wavetank.cli.streams import escape_control_sequences
 from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.support.log_commands import escape_log_commands
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -349,11 +348,11 @@ def _print_result(
     checked: CheckResult, kept: SaveResult, fail_on: Severity, options: argparse.Namespace
 ) -> None:
     if options.format == "junit":
-        print(escape_log_commands(format_junit(checked, fail_on), "&#{};"))
+        print(format_junit(checked, fail_on))
     elif options.format == "markdown":
         print(format_markdown(checked, fail_on))
     elif options.format in OUTPUT_FORMATTERS:
-        print(escape_log_commands(OUTPUT_FORMATTERS[options.format](checked, kept), "\\u{:04x}"))
+        print(OUTPUT_FORMATTERS[options.format](checked, kept))
     else:
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")

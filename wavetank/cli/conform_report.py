@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.options import add_format_option
-from wavetank.cli.terminal import is_verbose, print_line, print_result, status_line
+from wavetank.cli.terminal import is_verbose, print_diff, print_line, print_result, status_line
 from wavetank.cli.terminal import print_table as show_table
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.selftest.conformance.json_lines import recording_writer
@@ -80,7 +80,7 @@ def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.N
         new = [each for each in report.differing if not each.is_known]
         shown = new if limit is None else new[: max(limit, 0)]
         for result in (*known, *shown):
-            print_line(result.difference())
+            print_diff(result.difference())
         if hidden := len(new) - len(shown):
             print_line(f"{hidden:,} more not shown; use --differences N or --verbose")
         print_result(suite.summary(report))

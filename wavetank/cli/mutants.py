@@ -18,7 +18,7 @@ from wavetank.cli.options import (
     add_timeout_option,
     positive_int,
 )
-from wavetank.cli.terminal import print_line, print_result, print_table, status_line
+from wavetank.cli.terminal import print_diff, print_line, print_result, print_table, status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 
@@ -190,7 +190,7 @@ def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
         if not each.is_noticed:
             never = "" if each.ran else " (it changed no behaviour)"
             print_line(f"not detected: {each.mutation.id}, line {each.mutation.line}{never}")
-            print_line(format_diff(each.mutation))
+            print_diff(format_diff(each.mutation))
     table = Table("file", "mutants", *judges, "no effect", "undetected")
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:

@@ -17,7 +17,15 @@ from wavetank.cli.operator_process import (
     replay_operator_process,
 )
 from wavetank.cli.options import add_extension_option, add_format_option
-from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
+from wavetank.cli.terminal import (
+    is_quiet,
+    is_verbose,
+    print_diff,
+    print_line,
+    print_result,
+    print_stderr,
+    wait_for_enter,
+)
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
@@ -25,6 +33,7 @@ from wavetank.core.extensions import load_extensions
 from wavetank.core.scene import diff_cards
 from wavetank.core.support.bundled_files import is_bundled
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.replay import (
@@ -103,7 +112,7 @@ def run(options: argparse.Namespace) -> int:
         try:
             codes.append(_replay_file(path, options))
         except BadInput as error:
-            print(f"wavetank: {error}", file=sys.stderr)
+            print_stderr(f"wavetank: {error}")
             codes.append(2)
     if options.format != "json":
         counts = (
@@ -153,8 +162,11 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
         if outcome.outcome == "holds" and trace.verdict != "held":
             print_line("This trace no longer fails. It was saved with these steps:", style="bold")
         failed = format_failed_check(trace) if outcome.outcome in ("same", "unchecked") else []
-        for line in (*failed, *format_explanation(trace)):
-            print_line(line, style=None if line.startswith(" ") else "bold")
+        for line in (*map(escape_output, failed), *format_explanation(trace)):
+            if escape_output(line) != line:  # only the diff of a fix is not escaped yet
+                print_diff(line)
+            else:
+                print_line(line, style=None if line.startswith(" ") else "bold")
     if options.step or (is_alone and is_verbose()):
         _print_header(trace)
         _print_steps(trace, pause=options.step)

@@ -14,20 +14,13 @@ from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
 from wavetank.core.support.log_commands import escape_log_commands
-
-CONTROL_CHARACTER_ESCAPES = {
-    **{code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))},
-    **{code: f"\\u{code:04x}" for code in (*range(0x202A, 0x202F), *range(0x2066, 0x206A))},
-}
-"""Escapes for characters that move the cursor, set colours or reverse the direction of text.
-
-Tab and line feed pass through.
-"""
+from wavetank.core.support.safe_text import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
+from wavetank.core.support.safe_text import escape_output
 
 
 def escape_control_sequences(text: str) -> str:
-    """Escape what a terminal or a CI runner would take as a command."""
-    return escape_log_commands(text.translate(CONTROL_CHARACTER_ESCAPES))
+    """Escape what a terminal, a CI runner or ``patch`` would act on."""
+    return escape_output(text)
 
 
 def discard_output(stream: TextIO) -> None:
@@ -38,7 +31,10 @@ def discard_output(stream: TextIO) -> None:
 
 
 class _PipeTolerantStream:
-    """A text stream that discards its output once its pipe or terminal is closed."""
+    """A text stream that discards its output once its pipe or terminal is closed.
+
+    It escapes CI commands in a way that JSON reads back, so no format of any command can have one.
+    """
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
@@ -46,7 +42,7 @@ class _PipeTolerantStream:
 
     def write(self, text: str) -> int:
         try:
-            self._stream.write(text)
+            self._stream.write(escape_log_commands(text, "\\u{:04x}"))
         except OSError as error:
             self._discard_if_closed(error)
         return len(text)

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.cli.streams import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
 from wavetank.cli.streams import escape_control_sequences
+from wavetank.core.support.safe_text import escape_commands
 from wavetank.core.support.status_line import live_line, occasional_lines
 
 if TYPE_CHECKING:
@@ -115,7 +116,8 @@ def print_result(text: str = "", style: str | None = None) -> None:
         return
     console = _console()
     if sys.stdout.isatty():
-        text = "\n".join(wrap_line(line, console.width) for line in text.split("\n"))
+        wrapped = "\n".join(wrap_line(line, console.width) for line in text.split("\n"))
+        text = escape_control_sequences(wrapped)  # other words now start a line
     console.print(text, style=style)
 
 
@@ -129,6 +131,12 @@ def print_detail(text: str = "", style: str | None = None) -> None:
     """Print plain text to standard output if ``--verbose`` was given."""
     if is_verbose():
         print_result(text, style)
+
+
+def print_diff(text: str) -> None:
+    """Print a diff that wavetank has made, unless ``--quiet`` was given. It is not wrapped."""
+    if not is_quiet():
+        print(escape_commands(text), flush=True)
 
 
 def print_table(table: Table) -> None:

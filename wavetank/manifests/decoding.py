@@ -6,6 +6,7 @@ only adds source locations.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -130,6 +131,8 @@ def read_object(
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
+    if row.kind == "Secret":
+        _reject_values_in_keys(data, item, place)
     struct = openapi.struct_name_of(string_or_empty(item.value["apiVersion"]), row.kind)
     is_dumped = has_field(item, ("metadata", "uid")) and has_field(
         item, ("metadata", "resourceVersion")
@@ -212,6 +215,15 @@ def _prefer_schema_error(cause: Cause, data: Any, struct: str | None) -> Cause:
         if cause.field in (each.field, each.field.rpartition(".")[0]):
             return each
     return cause
+
+
+def _reject_values_in_keys(secret: Any, item: LocatedValue, place: SourceLocation) -> None:
+    """Reject a key such as ``password:x``. The API server's message would quote all of it."""
+    for name in ("data", "stringData"):
+        for key in secret[name] if isinstance(secret.get(name), dict) else ():
+            if found := re.match(r"[^:=]*[:=]", key):
+                message = f"the key that starts with {found[0]!r} is invalid; write `key: value`"
+                raise _located_error(Cause(name, INVALID, message), item, place)
 
 
 def _located_error(cause: Cause, item: LocatedValue, place: SourceLocation) -> BadInput:

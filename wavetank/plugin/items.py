@@ -21,7 +21,7 @@ from wavetank.core.extensions import Extension, invariants_for, load_extensions
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.machines import find_machine
@@ -163,7 +163,8 @@ class TraceItem(pytest.Item):
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the trace file and a description of the test."""
-        return self.path, 0, f"{self.path.name}: {self.name.replace('_', ' ')}"
+        description = f"{self.path.name}: {self.name.replace('_', ' ')}"
+        return Path(escape_output(str(self.path))), 0, escape_output(description)
 
 
 def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult) -> None:
@@ -193,7 +194,7 @@ def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult
             *(f"  {line}" for line in evidence if line not in outcome.why),
             f"To see the saved steps, run: {replay_command(trace, path)}",
         ]
-        raise UnexpectedResult("\n".join(map(escape_log_commands, lines)))
+        raise UnexpectedResult("\n".join(lines))
     if outcome.outcome != "holds":
         message = _format_failure(
             trace, "still violated" if outcome.outcome == "same" else outcome.why

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 from attrs import evolve
 
@@ -17,6 +15,7 @@ from wavetank.core.variants.restrictions import (
     parse_names,
 )
 from wavetank.invariants.invariant import LEVELS_BY_SELECTOR
+from wavetank.plugin.trace_files import trace_folder_of as trace_folder_of
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget, parse_seconds
 from wavetank.search.hunts.request import HuntRequest
@@ -28,12 +27,6 @@ def get_setting(config: pytest.Config, name: str) -> str | None:
     """Return an option from the command line, else from the configuration file, else None."""
     chosen: str | None = config.getoption(f"tank_{name}") or config.getini(f"tank_{name}") or None
     return chosen
-
-
-def trace_folder_of(config: pytest.Config) -> Path | None:
-    """Return the directory for saved counterexamples, or None if saving is disabled."""
-    name = get_setting(config, "save") or "traces"
-    return None if name == "no" else config.rootpath / name
 
 
 def requested_hunts(config: pytest.Config) -> list[HuntRequest]:

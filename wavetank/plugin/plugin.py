@@ -11,11 +11,13 @@ invariant violation needs them.
 
 from __future__ import annotations
 
+import os
 import sys
 from argparse import SUPPRESS
 from collections.abc import Generator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
 
 import pytest
 
@@ -27,9 +29,12 @@ from wavetank.core.support.fix_limit import (
 )
 from wavetank.core.support.jobs import JobSettings, job_settings, parse_jobs
 from wavetank.core.support.model_checks import check_model_settings
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.status_line import showing_test_progress
+from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
-from wavetank.plugin.trace_files import is_trace_file
+from wavetank.plugin.safe_reports import SafeReports
+from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
 if TYPE_CHECKING:
@@ -147,6 +152,9 @@ def pytest_configure(config: pytest.Config) -> None:
         register_profiles()
     _fix_seconds(config)
     _job_settings(config)
+    config.pluginmanager.register(SafeReports(config))
+    if not hasattr(config, "workerinput"):  # not a worker of pytest-xdist
+        config.pluginmanager.register(PatchFile(config))
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
     names = [_resolve_from_rootdir(config, name) for name in configured]
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
@@ -166,7 +174,7 @@ def pytest_configure(config: pytest.Config) -> None:
         if wants_hunt:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
-        raise pytest.UsageError(str(error)) from None
+        raise pytest.UsageError(escape_output(str(error))) from None
 
 
 def _fix_seconds(config: pytest.Config) -> tuple[float | None, float | None]:
@@ -222,6 +230,9 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile 
         from wavetank.plugin.items import TraceFile
 
         collected: TraceFile = TraceFile.from_parent(parent, path=file_path)
+        if escape_output(collected.nodeid) != collected.nodeid or "\n" in collected.nodeid:
+            nodeid = quote(os.fsencode(collected.nodeid))  # pytest prints an ID as it is
+            collected = TraceFile.from_parent(parent, path=file_path, nodeid=nodeid)
         return collected
     return None
 
@@ -257,7 +268,6 @@ def pytest_collection_modifyitems(
     if not config.stash[_HUNTS_KEY]:
         return
     from wavetank.plugin.items import HuntItem
-    from wavetank.plugin.options import trace_folder_of
 
     hunts: list[pytest.Item] = [
         HuntItem.from_parent(
@@ -280,7 +290,6 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
     from wavetank.core.support.extras import require_package
-    from wavetank.plugin.options import trace_folder_of
 
     require_package("tank_cluster", "h11")
     from wavetank.programs.serve import serving
@@ -354,6 +363,9 @@ def pytest_runtest_makereport(
         from wavetank.plugin.violations import report_violations
 
         report_violations(item, call.excinfo.value, report)
+    merging = sys.modules.get("wavetank.manifests.fixes.merging")
+    if merging and (fixes := merging.pop_fixes()) and report.failed:
+        setattr(report, FIXES_ATTRIBUTE, fixes)
     return report
 
 
@@ -387,8 +399,7 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         terminalreporter.section("wavetank")
     for line in lines:
         terminalreporter.write_line(line)
-    # In CI, the short summary that follows repeats a whole report. A diff must appear only once,
-    # so that the output can be given to `patch`.
+    # In CI, the short summary that follows repeats a whole report. Its cause is enough there.
     for report in terminalreporter.stats.get("failed", ()):
         text = report.longrepr
         if isinstance(text, str) and "\n  Fix:\n" in text:

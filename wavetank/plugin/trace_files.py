@@ -1,4 +1,4 @@
-"""Distinguishes wavetank's trace files from other JSON files, which the pytest plugin ignores."""
+"""Where traces are saved, and how they differ from other JSON files, which the plugin ignores."""
 
 from __future__ import annotations
 
@@ -6,11 +6,19 @@ import json
 import re
 from pathlib import Path
 
+import pytest
+
 TRACE_FORMAT_MARKER = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
 
 _TRACE_MARKER_PATTERN = re.compile(TRACE_FORMAT_MARKER.replace(": ", r"\s*:\s*"))
 _TRACE_FILE_NAME = re.compile(r"(?P<model>[\w-]+?)-[\w.-]+-[0-9a-f]{8}(-\d+)?\.json")
+
+
+def trace_folder_of(config: pytest.Config) -> Path | None:
+    """Return the directory for saved counterexamples, or None if saving is disabled."""
+    name: str = config.getoption("tank_save") or config.getini("tank_save") or "traces"
+    return None if name == "no" else config.rootpath / name
 
 
 def is_trace_file(path: Path) -> bool:

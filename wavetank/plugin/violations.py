@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
@@ -20,8 +22,8 @@ from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
-from wavetank.plugin.options import trace_folder_of
 from wavetank.plugin.real import format_real_confirmation
+from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.report.explanation.failures import explain_trace
 
 
@@ -90,14 +92,24 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
     return _save_and_format_trace(item, trace)
 
 
+def format_failure(trace: Trace) -> str:
+    """Return the report of a trace as text that is safe to print anywhere."""
+    return escape_output("\n".join(format_with_headline(trace)))
+
+
+def save_failure(item: pytest.Item, trace: Trace) -> Path | None:
+    """Save a test's trace and list it in the summary. Return its path, or None if it has none."""
+    return save_counterexample(item, trace, trace_folder_of(item.config))
+
+
 def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
     folder = trace_folder_of(item.config)
-    save_counterexample(item, trace, folder)
+    save_failure(item, trace)
     impact_lines = (
         report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
     )
     return "\n".join(
-        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *impact_lines]
+        [format_failure(trace), *format_real_confirmation(item.config, trace), *impact_lines]
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Iterator
-from itertools import groupby, takewhile
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -13,9 +13,9 @@ from wavetank.core.extensions import Extension, loaded_extensions
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.scene import Scene
-from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.safe_text import escape_commands, escape_output
 from wavetank.core.traces.replay import ReplayStep, defect_of, invariant_level_label, replay_steps
-from wavetank.core.traces.trace import CAUSE_TITLE, Trace
+from wavetank.core.traces.trace import CAUSE_TITLE, DIFF_HEADING, FIX_TITLE, Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.invariants.invariant import Level
 from wavetank.report.configuration import format_configuration
@@ -57,11 +57,11 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
         steps = [line for line, _ in format_folded_steps(EventRanker.of(trace))]
     return [
         *format_failed_check(trace, "  "),
-        *format_explanation(trace, "  "),
+        *format_explanation(trace, "  ", quotes_diff=True),
         *format_configuration(trace),
         *steps,
         f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:",
-        *(f"    {escape_log_commands(sentence)}" for sentence in trace.evidence),
+        *(f"    {sentence}" for sentence in trace.evidence),
         *([] if trace.verdict == "held" else [f"  level: {invariant_level_label(trace)}"]),
     ]
 
@@ -73,7 +73,7 @@ def format_failed_check(trace: Trace, indent: str = "") -> list[str]:
     if invariant_level_label(trace) != Level.CUSTOM.label:
         return []
     evidence = (f"{indent}  {each}" for each in trace.evidence[:MAX_LEADING_LINES])
-    return [f"{indent}Failed check:", *map(escape_log_commands, evidence)]
+    return [f"{indent}Failed check:", *evidence]
 
 
 def has_cause(trace: Trace) -> bool:
@@ -81,17 +81,28 @@ def has_cause(trace: Trace) -> bool:
     return any(each.title == CAUSE_TITLE for each in trace.explanation)
 
 
-def format_explanation(trace: Trace, indent: str = "") -> list[str]:
+def format_explanation(trace: Trace, indent: str = "", *, quotes_diff: bool = False) -> list[str]:
     """Return the sections of a trace's explanation: each title, and its lines indented.
 
-    A diff at the end of a section is not indented, so that ``git apply`` accepts the output.
+    The diff of a fix is not indented, so that ``git apply`` accepts the output, unless it is
+    quoted. No other line can be taken for a part of a diff.
     """
-    lines = []
+    lines: list[str] = []
     for section in trace.explanation:
-        text = list(takewhile(lambda line: not line.startswith("--- "), section.lines))
-        lines += [f"{indent}{section.title}:", *(f"{indent}  {each}" for each in text)]
-        lines += section.lines[len(text) :]
-    return list(map(escape_log_commands, lines))
+        text, diff = section.lines, section.lines[:0]
+        for index, line in enumerate(text if section.title == FIX_TITLE else ()):
+            if line.startswith(DIFF_HEADING):
+                text, diff = text[: index + (not quotes_diff)], text[index + 1 :]
+                break
+        lines.append(escape_output(f"{indent}{section.title}:"))
+        lines += (escape_output(f"{indent}  {each}") for each in text)
+        lines += map(escape_commands, quote_diff(diff, indent) if quotes_diff else diff)
+    return lines
+
+
+def quote_diff(diff: Iterable[str], indent: str) -> list[str]:
+    """Return a diff's lines for a section, in a form that ``patch`` and ``git apply`` skip."""
+    return [f"{indent}  | {line}" for line in diff]
 
 
 def explanation_to_json(trace: Trace) -> dict[str, Any]:

@@ -4,8 +4,19 @@ from __future__ import annotations
 
 import re
 
-_CI_LOG_COMMAND = re.compile(r"^[^\S\n]*:(?=:)|##(?:vso)?\[", re.MULTILINE)
-"""``::`` after a line's indentation, and ``##[`` anywhere (ActionCommand.cs of actions/runner)."""
+_GITHUB_COMMANDS = (
+    "error|warning|notice|debug|echo|group|endgroup|stop-commands|save-state"
+    "|set-(?:env|output)|add-(?:mask|path|matcher)|remove-matcher"
+)
+
+_CI_LOG_COMMAND = re.compile(
+    rf"^[^\S\n]*:(?=:)|:(?=:(?:{_GITHUB_COMMANDS})(?:::| \w+=))|##\w*\[", re.MULTILINE
+)
+"""``::`` after a line's indentation, and ``##[`` anywhere (ActionCommand.cs of actions/runner).
+
+Azure Pipelines and TeamCity put a word before the bracket. GitHub's own commands are matched in the
+middle of a line too, since a line may be wrapped later.
+"""
 
 
 def escape_log_commands(text: str, escape: str = "\\x{:02x}") -> str:

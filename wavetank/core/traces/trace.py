@@ -80,6 +80,11 @@ class MachineRecord:
 CAUSE_TITLE = "Cause"
 """The title of the section that says why a trace fails."""
 
+FIX_TITLE = "Fix"
+
+DIFF_HEADING = "Apply it with `patch -p0` or `git apply`"
+"""In the section with a fix, the lines after the one that starts like this are a diff."""
+
 
 @frozen
 class Section:

@@ -1,17 +1,18 @@
 """Turns edits into a patch of the user's files: a unified diff, and an overlay to try it with.
 
 An object is given whole if no diff can have exactly the edits' effect. That is so for JSON, for
-rendered charts and kustomizations, for anchors that other objects share, and for text that would
-not survive being copied from a terminal.
+rendered charts and kustomizations, for anchors that other objects share, and for lines that a diff
+must not show.
 """
 
 from __future__ import annotations
 
 import json
 import os
+import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from difflib import unified_diff
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from math import inf
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -19,13 +20,28 @@ import yaml
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.safe_text import escape_output
+from wavetank.core.traces.trace import DIFF_HEADING
 from wavetank.manifests import Manifests
-from wavetank.manifests.documents import split_documents
+from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.fixes.diffs import format_header, format_hunks, secret_lines
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.yaml_text import Splice, YamlDocument, apply_splices
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.overlay import Overlay
+
+_OTHER_LINE_BREAK = re.compile(r"[\x85\u2028\u2029]|\r(?!\n)|\A.*\r")
+"""Line breaks that YAML counts and a diff does not, or CRLF, which new lines would need too."""
+
+
+class ObjectEdit(NamedTuple):
+    """An ``edit`` of the object with this ``title`` in ``file``, or a new object after it."""
+
+    file: str
+    title: str
+    edit: Edit
 
 
 class ChangedObject(NamedTuple):
@@ -39,10 +55,15 @@ class ChangedObject(NamedTuple):
 
 @frozen
 class Patch:
-    """The old and new ``texts`` of files by their real paths, and ``objects`` without a diff."""
+    """The old and new ``texts`` of files by their real paths, and ``objects`` without a diff.
+
+    ``hunks`` are those of each text, and ``edits`` are what the patch was made from.
+    """
 
     texts: dict[str, tuple[str, str]]
     objects: tuple[ChangedObject, ...]
+    hunks: dict[str, list[str]]
+    edits: tuple[ObjectEdit, ...]
 
     def overlay(self) -> Overlay:
         """Return what the readers would see if the patch were applied."""
@@ -55,79 +76,110 @@ class Patch:
         """Yield the objects and then the diff, each after a line that says what to do with it."""
         for each in self.objects:
             yield from _format_object(each)
-        if not self.texts:
-            return
-        folder = Path.cwd().resolve()
-        if not all(Path(file).is_relative_to(folder) for file in self.texts):
-            folder = Path(os.path.commonpath([Path(file).parent for file in self.texts]))
-        where = "" if folder == Path.cwd().resolve() else f" in {folder}"
-        yield f"Apply it with `patch -p0` or `git apply`{where}:"
-        for file, (old, new) in self.texts.items():
-            # With "./", the name suits both `patch -p0` and the -p1 that is git's default.
-            name = f"./{Path(file).relative_to(folder).as_posix()}"
-            yield from _diff(f'"{name}"' if " " in name else name, old, new)
+        if self.texts:
+            folder = self.folder(Path.cwd())
+            yield DIFF_HEADING + f" in {folder}" * (folder != Path.cwd().resolve()) + ":"
+            yield from self.diff(folder)
+
+    def folder(self, preferred: Path) -> Path:
+        """Return the folder to apply the diff in, which must contain all its files."""
+        if all(Path(file).is_relative_to(preferred.resolve()) for file in self.texts):
+            return preferred.resolve()
+        return Path(os.path.commonpath([Path(file).parent for file in self.texts]))
+
+    def diff(self, folder: Path) -> list[str]:
+        """Return the lines of the diff, with the paths that its files have in ``folder``."""
+        return [
+            line
+            for file, hunks in self.hunks.items()
+            for line in (*format_header(Path(file).relative_to(folder).as_posix()), *hunks)
+        ]
 
 
 def build_patch(changes: Iterable[tuple[Manifests, str, Sequence[Edit]]]) -> Patch:
     """Return the patch for edits of manifests. New objects follow the object with that title."""
-    edits: dict[tuple[str, str], list[Edit]] = defaultdict(list)
+    edits: list[ObjectEdit] = []
     places = {}
     for manifests, title, own in changes:
         known = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
         for edit in own:
             place = known[target := edit.target if edit.path else title]
-            places[key := (os.path.realpath(place.file), target)] = place
-            edits[key] += [edit] * (edit not in edits[key])
+            places[file := os.path.realpath(place.file), target] = place
+            if (located := ObjectEdit(file, target, edit)) not in edits:
+                edits.append(located)
+    return patch_of_edits(edits, places)
+
+
+def patch_of_edits(
+    edits: Sequence[ObjectEdit], places: Mapping[tuple[str, str], SourceLocation]
+) -> Patch:
+    """Return the patch for edits, given the location of each object by its file and title."""
     by_file: dict[str, list[ChangedObject]] = defaultdict(list)
-    for (file, title), place in places.items():
+    for file, title in dict.fromkeys((each.file, each.title) for each in edits):
+        place = places[file, title]
         assert place.tree is not None
-        data, own = place.tree.plain(), edits[file, title]
+        data, own = place.tree.plain(), [each.edit for each in edits if each[:2] == (file, title)]
         for edit in own:
             data = edit.applied_to(data) if edit.path else data
         added = tuple(edit.value for edit in own if not edit.path)
         by_file[file].append(ChangedObject(title, place, data, added))
-    texts = {file: text for file, own in by_file.items() if (text := _patch_text(file, own))}
-    return Patch(texts, tuple(e for file, own in by_file.items() if file not in texts for e in own))
+    diffs = {file: diff for file, own in by_file.items() if (diff := _diff_file(file, own))}
+    return Patch(
+        texts={file: (old, new) for file, (old, new, _) in diffs.items()},
+        objects=tuple(each for file, own in by_file.items() if file not in diffs for each in own),
+        hunks={file: hunks for file, (_, _, hunks) in diffs.items()},
+        edits=tuple(edits),
+    )
 
 
-def _patch_text(file: str, objects: Sequence[ChangedObject]) -> tuple[str, str] | None:
-    """Return a file's old and new text, or None if there is no clean diff."""
+def _diff_file(file: str, objects: Sequence[ChangedObject]) -> tuple[str, str, list[str]] | None:
+    """Return a file's old and new text and their hunks, or None if there is no clean diff."""
     if any(each.place.release for each in objects):
         return None
-    changed, expected, splices = {each.title: each for each in objects}, [], list[Splice]()
     try:
         old = Path(file).read_bytes().decode()
-        if old.lstrip().startswith("{"):
+        if old.lstrip().startswith("{") or _OTHER_LINE_BREAK.search(old):
             return None
-        for document in split_documents(file, old):
-            data, place = document.item.plain(), document.place
-            if (each := changed.pop(document.title, None)) is None:
-                expected.append(data)
-                continue
-            expected += (each.new, *each.added)
-            text = YamlDocument(old, place.line)
-            splices += (
-                *text.change(place.path, data, each.new),
-                *map(text.add_document, each.added),
-            )
-        new = apply_splices(old, splices)
-        found = [document.item.plain() for document in split_documents(file, new)]
+        documents = list(split_documents(file, old))
+        secret = secret_lines(old, documents)
+        for inserts_early in (False, True):  # a hunk needs a line after it that can be shown
+            new = _edited_text(old, documents, objects, inserts_early=inserts_early)
+            if new is not None and (hunks := format_hunks(old, new, secret)):
+                return old, new, hunks
     except (OSError, UnicodeError, BadInput, yaml.YAMLError):
-        return None
+        pass
+    return None
+
+
+def _edited_text(
+    old: str,
+    documents: Sequence[Document],
+    objects: Sequence[ChangedObject],
+    *,
+    inserts_early: bool,
+) -> str | None:
+    """Return the text with the changed objects, or None if it would mean something else."""
+    changed, expected, splices = {each.title: each for each in objects}, [], list[Splice]()
+    for document in documents:
+        data, place = document.item.plain(), document.place
+        if (each := changed.pop(document.title, None)) is None:
+            expected.append(data)
+            continue
+        expected += (each.new, *each.added)
+        text = YamlDocument(old, place.line, inserts_early=inserts_early)
+        splices += (*text.change(place.path, data, each.new), *map(text.add_document, each.added))
+    new = apply_splices(old, splices)
+    found = [document.item.plain() for document in split_documents("the fix", new)]
     is_exact = not changed and len(found) == len(expected) and all(e in found for e in expected)
-    is_printable = all(map(str.isprintable, _diff(file, old, new)))
-    return (old, new) if is_exact and is_printable else None
+    return new if is_exact else None
 
 
-def _diff(name: str, old: str, new: str) -> Iterator[str]:
-    def lines_of(text: str) -> list[str]:
-        *whole, rest = text.split("\n")
-        return [f"{line}\n" for line in whole] + [rest] * bool(rest)
+class _QuotingDumper(yaml.SafeDumper):
+    """Puts a string that is escaped when printed in double quotes, where escapes keep its value."""
 
-    for line in unified_diff(lines_of(old), lines_of(new), name, name):
-        yield line.removesuffix("\n")
-        if not line.endswith("\n"):
-            yield "\\ No newline at end of file"
+    def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
+        is_plain = value.isprintable() and escape_output(value) == value
+        return super().represent_scalar(tag, value, style if is_plain else '"')
 
 
 def _format_object(changed: ChangedObject) -> Iterator[str]:
@@ -139,6 +191,9 @@ def _format_object(changed: ChangedObject) -> Iterator[str]:
     else:
         yield f"Put this in {place.file}:"
     if place.file.endswith(".json"):
-        yield from "\n".join(json.dumps(each, indent=2) for each in objects).splitlines()
+        text = "\n".join(json.dumps(each, indent=2) for each in objects)
     else:
-        yield from yaml.safe_dump_all(objects, sort_keys=False, explicit_start=True).splitlines()
+        text = yaml.dump_all(
+            objects, Dumper=_QuotingDumper, sort_keys=False, explicit_start=True, width=inf
+        )
+    yield from escape_log_commands(text, "\\u{:04x}").splitlines()

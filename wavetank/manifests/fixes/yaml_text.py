@@ -51,9 +51,14 @@ class _IndentedListDumper(yaml.SafeDumper):
 
 
 class YamlDocument:
-    """The document of a file's ``text`` that contains a ``line``. Raises ``yaml.YAMLError``."""
+    """The document of a file's ``text`` that contains a ``line``. Raises ``yaml.YAMLError``.
 
-    def __init__(self, text: str, line: int) -> None:
+    ``inserts_early``: a new field follows the first of its mapping, and a new document comes before
+    this one.
+    """
+
+    def __init__(self, text: str, line: int, *, inserts_early: bool = False) -> None:
+        self._inserts_early = inserts_early
         position = sum(len(each) + 1 for each in text.split("\n")[: line - 1])
         separators = list(_SEPARATOR.finditer(text))
         self._offset = max((m.end() for m in separators if m.end() <= position), default=0)
@@ -72,7 +77,9 @@ class YamlDocument:
         return [self._in_file(each) for each in self._change(node, old, new)]
 
     def add_document(self, data: Any) -> Splice:
-        """Return what adds a document after this one."""
+        """Return what adds a document next to this one."""
+        if self._inserts_early:
+            return self._in_file(Splice(0, 0, f"{self._block(data, 0)}---\n"))
         return self._in_file(self._after(self._root, f"---\n{self._block(data, 0)}"))
 
     def _in_file(self, splice: Splice) -> Splice:
@@ -111,7 +118,7 @@ class YamlDocument:
             last = next((n for n, k in enumerate(names[1:]) if k in _LONG_FIELDS), len(names) - 1)
             if names[0] in _LONG_FIELDS or names[last] not in new:
                 last = max(n for n, name in enumerate(names) if name in new or not n)
-            yield self._insert(node, values[last], added, column)
+            yield self._insert(node, values[0 if self._inserts_early else last], added, column)
 
     def _remove(self, mapping: Any, index: int) -> Splice:
         key, value = mapping.value[index]

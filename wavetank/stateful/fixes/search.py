@@ -20,9 +20,12 @@ from typing import Any
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.status_line import status_line_of_test
+from wavetank.core.traces.trace import FIX_TITLE as FIX_TITLE
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
+from wavetank.manifests.fixes.merging import record_fix
+from wavetank.manifests.fixes.patches import Patch
 from wavetank.manifests.overlay import Overlay
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.report.explanation.causes import CauseKind, display_name
@@ -41,8 +44,6 @@ from wavetank.stateful.support.cpu_limit import (
     cut_short_after,
 )
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk
-
-FIX_TITLE = "Fix"
 
 MAX_UNSUGGESTED = 24
 """Most candidates that are tried with a remedy that no cause suggests."""
@@ -82,13 +83,17 @@ def find_fix(test: FailedTest, setup: MachineSetup, seconds: float) -> list[str]
         return not_tried("the test does not start from manifests")
     search = _Search(test, seconds)
     try:
-        return search.run(cluster.behaviours, setup.assumptions.ranges)
+        lines = search.run(cluster.behaviours, setup.assumptions.ranges)
     except OutOfTime:
-        return search.describe_interruption(f"within {seconds:g} CPU-seconds; {_MORE_TIME}")
+        lines = search.describe_interruption(f"within {seconds:g} CPU-seconds; {_MORE_TIME}")
     except KeyboardInterrupt:
-        return search.describe_interruption("before the search was interrupted")
+        lines = search.describe_interruption("before the search was interrupted")
     except Exception as error:  # the failure itself must still be reported
-        return search.describe_unfinished_fix() or [f"none found: the search raised {error!r:.200}"]
+        lines = search.describe_unfinished_fix()
+        lines = lines or [f"none found: the search raised {error!r:.200}"]
+    if search.patch is not None:
+        record_fix(search.patch)
+    return [line.replace("\n", "\\n") for line in lines]  # no name can pose as the diff's heading
 
 
 class _Search:
@@ -98,7 +103,8 @@ class _Search:
     - ``_unsuggested``: those with a remedy that no cause has suggested.
     - ``_screened``: those that have passed all but the whole test, as far as there was time.
     - ``_progress``: the candidate that has passed the most and is not refuted, and what it passed.
-    - ``_fix``: the description and the patch of the smallest candidate that has passed the test.
+    - ``_fix``: the lines that describe and give the smallest candidate that has passed the test.
+    - ``patch``: that candidate's patch, or None.
     - ``_obstacle``: a workload whose failure no remedy can prevent, or "".
     """
 
@@ -116,6 +122,7 @@ class _Search:
         self._advice: tuple[str, ...] = ()
         self._original_runs: Sequence[Run[Any]] = ()
         self._fix: tuple[list[str], list[str]] | None = None
+        self.patch: Patch | None = None
         self._obstacle = ""
         self._limit = CpuLimit(seconds, self._show_progress)
         self._shortcut_seconds, self._verify_seconds = SHORTCUT_SHARE * seconds, 0.0
@@ -241,6 +248,7 @@ class _Search:
             self._screened.clear()  # there is one more failure to repeat
             return False
         self._fix = list(self._describe_fix(candidate)), list(patch.lines())
+        self.patch = patch
         self._verify_seconds = self._limit.used - began
         return True
 

@@ -25,6 +25,7 @@ from wavetank.core.extensions import (
 from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.disturbances import (
     NO_STEP_POSSIBLE_MESSAGE,
     is_disturbance,
@@ -93,9 +94,8 @@ def attach_trace(failure: MachineFailure, defect: str | None) -> None:
             if trace.explanation:
                 error.add_note("\n".join(format_explanation(trace)))
     steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
-    error.add_note(
-        "\n".join([f"{failure.name} fails in {format_count(len(run.actions), 'step')}:", *steps])
-    )
+    headline = f"{failure.name} fails in {format_count(len(run.actions), 'step')}:"
+    error.add_note(escape_output("\n".join([headline, *steps])))
 
 
 def add_section(error: BaseException, title: str, lines: Iterable[str]) -> None:

@@ -1,0 +1,139 @@
+"""Unified diffs that can be printed as they are, and that show no line of a Secret.
+
+Escaping a line of a diff would make it fail to apply. The context therefore ends before a line that
+must not be shown, and there is no diff if such a line changes.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Iterator, Sequence
+from difflib import SequenceMatcher
+from itertools import takewhile
+from typing import NamedTuple
+
+from wavetank.core.support.safe_text import escape_output
+from wavetank.manifests.documents import Document
+from wavetank.manifests.located_yaml import LocatedValue
+
+CONTEXT_LINES = 3
+
+_SECRET = re.compile(r'"kind": "Secret"')
+"""Matches the JSON of a Secret, or of an object that embeds one."""
+
+_LINE_WITHOUT_VALUE = re.compile(
+    r"(---|[- ]*(apiVersion: v1|kind: Secret|type: Opaque|data:|stringData:|metadata:))?\s*"
+)
+
+
+class _Change(NamedTuple):
+    """The old lines from ``start`` to ``stop`` become those from ``new_start`` to ``new_stop``."""
+
+    start: int
+    stop: int
+    new_start: int
+    new_stop: int
+
+
+def secret_lines(text: str, documents: Sequence[Document]) -> set[int]:
+    """Return the indexes of the lines that may hold a Secret's values, comments included."""
+    lines, found = text.split("\n"), set[int]()
+    starts = [each.place.line - 1 for each in documents] + [len(lines)]
+    for document, start, stop in zip(documents, starts, starts[1:], strict=False):
+        if not _SECRET.search(document.text):
+            continue
+        while start and lines[start - 1].lstrip().startswith("#"):
+            start -= 1
+        # In flow style, the next object can begin on this one's last line.
+        shares_line = re.match(r"[^{]*\}", "".join(lines[stop : stop + 1])) is not None
+        found.update(range(start, stop + shares_line), _value_lines(document.item))
+    return {index for index in found if not _LINE_WITHOUT_VALUE.fullmatch(lines[index])}
+
+
+def _value_lines(item: LocatedValue) -> Iterator[int]:
+    """Yield the index of each value's first line, which for an alias is that of its anchor."""
+    yield item.line - 1
+    parts = list(item.value.values()) if isinstance(item.value, dict) else item.value
+    for each in parts if isinstance(parts, list) else ():
+        yield from _value_lines(each)
+
+
+def format_header(path: str) -> list[str]:
+    """Return the header of the diff of a file with this relative path."""
+    # With "./", the name suits both `patch -p0` and the -p1 that is git's default.
+    name = f"./{path}"
+    if re.search(r"[^\w./@+=,-]", name):
+        name = '"' + re.sub(r"[^\w./@+=, -]", _as_octal_bytes, name) + '"'
+    return [f"--- {name}", f"+++ {name}"]
+
+
+def _as_octal_bytes(found: re.Match[str]) -> str:
+    return "".join(f"\\{byte:03o}" for byte in os.fsencode(found[0]))
+
+
+def format_hunks(old_text: str, new_text: str, secret: Collection[int]) -> list[str] | None:
+    """Return the hunks between two texts, or None if they need a line that must not be shown."""
+    old, new = (re.findall(r"[^\n]*\n|[^\n]+", text) for text in (old_text, new_text))
+
+    def can_show(index: int) -> bool:
+        return index not in secret and _is_printable(old[index])
+
+    groups: list[list[_Change]] = []
+    for tag, *positions in SequenceMatcher(None, old, new).get_opcodes():
+        if tag == "equal":
+            continue
+        change = _Change(*positions)
+        if not all(map(can_show, range(change.start, change.stop))):
+            return None
+        if not all(map(_is_printable, new[change.new_start : change.new_stop])):
+            return None
+        gap = range(groups[-1][-1].stop if groups else 0, change.start)
+        if not groups or len(gap) > 2 * CONTEXT_LINES or not all(map(can_show, gap)):
+            groups.append([])
+        groups[-1].append(change)
+    lines: list[str] = []
+    for group in groups:
+        start, stop = group[0].start, group[-1].stop
+        before = len([*takewhile(can_show, range(start)[::-1][:CONTEXT_LINES])])
+        after = len([*takewhile(can_show, range(stop, len(old))[:CONTEXT_LINES])])
+        if stop + after < len(old):
+            # git takes a hunk without trailing context for one at the end of the file, and `patch`
+            # takes one with less context after it than before it for that too.
+            if not after:
+                return None
+            before = min(before, after)
+        lines += _format_hunk(old, new, group, before, after)
+    return lines
+
+
+def _is_printable(line: str) -> bool:
+    text = line.removesuffix("\n").removeprefix("--- #")  # a separator with a comment is no header
+    return text.isprintable() and escape_output(text) == text
+
+
+def _format_hunk(
+    old: Sequence[str], new: Sequence[str], changes: Sequence[_Change], before: int, after: int
+) -> Iterator[str]:
+    first, last = changes[0], changes[-1]
+    old_range = _format_range(first.start - before, last.stop + after)
+    yield f"@@ -{old_range} +{_format_range(first.new_start - before, last.new_stop + after)} @@"
+    position = first.start - before
+    for change in changes:
+        yield from _with_sign(" ", old[position : change.start])
+        yield from _with_sign("-", old[change.start : change.stop])
+        yield from _with_sign("+", new[change.new_start : change.new_stop])
+        position = change.stop
+    yield from _with_sign(" ", old[position : position + after])
+
+
+def _format_range(start: int, stop: int) -> str:
+    """An empty range is named after the line before it."""
+    return f"{start + (stop > start)},{stop - start}"
+
+
+def _with_sign(sign: str, lines: Sequence[str]) -> Iterator[str]:
+    for line in lines:
+        yield sign + line.removesuffix("\n")
+        if not line.endswith("\n"):
+            yield "\\ No newline at end of file"

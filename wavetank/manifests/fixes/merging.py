@@ -1,0 +1,108 @@
+"""Merges the fixes of several tests into one patch.
+
+Edits are merged, and not diffs: two fixes often add different fields at the same line. A fix goes
+in whole or not at all, since only the whole was tried.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, TypedDict
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.documents import digest_of, split_documents
+from wavetank.manifests.fixes.edits import Edit
+from wavetank.manifests.fixes.patches import ObjectEdit, Patch, patch_of_edits
+
+
+class FixRecord(TypedDict):
+    """A verified fix as JSON data, which a worker of pytest-xdist can send.
+
+    - ``diff``: its own diff, as its report has it.
+    - ``digests``: those of the files that the diff changes, by their real paths.
+    - ``edits``: the edits of these files: file, title, target, path and value.
+    - ``has_objects``: whether a part of it has no diff.
+    """
+
+    diff: list[str]
+    digests: dict[str, str]
+    edits: list[list[Any]]
+    has_objects: bool
+
+
+_records: list[FixRecord] = []
+
+
+def record_fix(patch: Patch) -> None:
+    """Keep a verified fix for :func:`pop_fixes`."""
+    edits = [
+        (file, title, edit.target, edit.path, edit.value)
+        for file, title, edit in patch.edits
+        if file in patch.texts
+    ]
+    record = FixRecord(
+        diff=patch.diff(patch.folder(Path.cwd())),
+        digests={file: digest_of(old) for file, (old, _) in patch.texts.items()},
+        edits=json.loads(json.dumps(edits)),
+        has_objects=bool(patch.objects),
+    )
+    _records.append(record)
+
+
+def pop_fixes() -> list[FixRecord]:
+    """Return and forget the fixes that were verified since the last call."""
+    popped, _records[:] = _records[:], []
+    return popped
+
+
+class MergedFixes:
+    """The ``patch`` with all fixes that were added."""
+
+    def __init__(self) -> None:
+        self.patch = patch_of_edits([], {})
+
+    def add(self, fix: FixRecord) -> str | None:
+        """Add a fix, or return why it cannot be added."""
+        if not fix["edits"]:
+            return "it has no diff"
+        own = [ObjectEdit(file, title, Edit(*edit)) for file, title, *edit in fix["edits"]]
+        others = [each for each in self.patch.edits if not any(_is_same(each, e) for e in own)]
+        new = [each for each in own if not any(_is_same(each, e) for e in self.patch.edits)]
+        for each in new:
+            if any(_overlap(each, other) for other in others):
+                return f"another fix changes {each.edit.path or each.edit.target} differently"
+        try:
+            digests = {file: digest_of(old) for file, (old, _) in self.patch.texts.items()}
+            places = dict(_read_places(digests | fix["digests"]))
+        except (OSError, UnicodeError, BadInput):
+            return "its files have changed since it was tried"
+        patch = patch_of_edits([*self.patch.edits, *new], places) if new else self.patch
+        if patch.objects:
+            return "no diff has both it and the other fixes"
+        self.patch = patch
+        return None
+
+
+def _is_same(one: ObjectEdit, other: ObjectEdit) -> bool:
+    """It does not matter which object of a file a new one follows."""
+    return (one.file, one.edit) == (other.file, other.edit)
+
+
+def _overlap(one: ObjectEdit, other: ObjectEdit) -> bool:
+    """Return whether two edits add the same object, or one sets a field within the other's."""
+    outer, inner = sorted((one.edit.path, other.edit.path), key=len)
+    is_within = inner == outer or inner.startswith((f"{outer}.", f"{outer}["))
+    return is_within and (one.file, one.edit.target) == (other.file, other.edit.target)
+
+
+def _read_places(digests: Mapping[str, str]) -> Iterator[tuple[tuple[str, str], Any]]:
+    """Yield the location of each object by its file and title. Raises ``BadInput``."""
+    for file, digest in digests.items():
+        if digest_of(text := Path(file).read_bytes().decode()) != digest:
+            raise BadInput(f"{file}: has changed")
+        for each in split_documents(file, text):
+            yield (file, each.title), evolve(each.place, tree=each.item)

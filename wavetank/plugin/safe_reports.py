@@ -1,0 +1,82 @@
+"""Escapes pytest's reports, before the terminal, JUnit or a worker of pytest-xdist gets them.
+
+Any exception, warning or captured line may quote a manifest, so all of them are escaped once the
+simulator is loaded. The reports of a project that does not use wavetank stay as they are.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Generator
+from pathlib import Path
+from typing import Any
+from warnings import WarningMessage
+
+import pytest
+
+from wavetank.core.support.safe_text import escape_output
+
+_COLOUR = re.compile(r"\x1b\[[0-9;]*m")
+"""pytest's colours in a comparison or a log line, which look like those in the input."""
+
+_PACKAGE = Path(__file__).parents[1]
+
+
+def _is_simulator_loaded() -> bool:
+    return "wavetank.model" in sys.modules
+
+
+class SafeReports:
+    """A pytest plugin whose hooks see each report last."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._is_own_suite = config.rootpath == _PACKAGE.parent
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_makereport(self) -> Generator[None, Any, Any]:
+        """Escape the report of a test."""
+        return self._escape_report((yield))
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_make_collect_report(self) -> Generator[None, Any, Any]:
+        """Escape the error of a module that reads manifests when it is imported."""
+        return self._escape_report((yield))
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_warning_recorded(self, warning_message: WarningMessage) -> None:
+        """Escape a warning."""
+        text = str(warning_message.message)
+        if _is_simulator_loaded() and (escaped := escape_output(text)) != text:
+            warning_message.message = escaped
+
+    def pytest_make_parametrize_id(self, val: object) -> str | None:
+        """Escape a test's ID that is made from the name of a file, such as ``##[error].yaml``."""
+        if not isinstance(val, str) or not _is_simulator_loaded():
+            return None
+        plain = val.encode("unicode_escape").decode()  # as pytest does
+        return None if (escaped := escape_output(plain)) == plain else escaped
+
+    def _escape_report(self, report: Any) -> Any:
+        for name in ("longrepr", "sections", "user_properties", "wasxfail"):
+            if _is_simulator_loaded() and hasattr(report, name):
+                setattr(report, name, self._escaped(getattr(report, name)))
+        return report
+
+    def _escaped(self, part: Any) -> Any:
+        """Escape each string in a part of a report. pytest's own objects are changed in place."""
+        if isinstance(part, str):
+            return escape_output(_COLOUR.sub("", part))
+        if type(part) in (list, tuple):
+            return type(part)(map(self._escaped, part))
+        if hasattr(part, "toterminal") and hasattr(part, "__dict__"):
+            if self._is_own_frame(part):  # its variables may hold the text of a Secret
+                part.reprfuncargs = part.reprlocals = None
+            vars(part).update({name: self._escaped(each) for name, each in vars(part).items()})
+        return part
+
+    def _is_own_frame(self, entry: Any) -> bool:
+        location = getattr(entry, "reprfileloc", None)
+        if location is None or self._is_own_suite:
+            return False
+        return Path(location.path).resolve().is_relative_to(_PACKAGE.resolve())
