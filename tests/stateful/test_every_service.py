@@ -201,3 +201,13 @@ def test_every_changed_result_is_noticed(tmp_path, base, lag, seed):
         assert changed is None or different <= changed, action
         last, differences, skipped = now, differences + len(different), skipped + (changed == set())
     assert differences and skipped
+
+
+@pytest.mark.slow
+def test_the_list_ends_once_every_service_has_failed(tmp_path):
+    documents = [*app("cart", replicas=1), *app("mail", replicas=1)]
+    claim = requests_succeed("*", allow_partial=True)
+    machine = machine_with(tmp_path, documents, claim, max_disturbances=2, vary=KubeMachine.vary)
+    lines = failure_list(machine)
+    assert lines[0] == "holds fails for 2 of 2 Services:"
+    assert not any(line.startswith("searched") for line in lines)

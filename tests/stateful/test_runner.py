@@ -204,3 +204,25 @@ def test_rules_see_the_settings_of_the_test_in_every_phase(app):
 
     with_runner(Reading, settings(max_examples=2, stateful_step_count=4, database=None))
     assert seen == {(2, 4)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("phase", ["run_random_cases", "shrink_failure"])
+def test_an_interrupt_before_a_failure_is_shrunk_reports_it_as_it_was_found(
+    app, monkeypatch, phase
+):
+    class Single(app(deployment(replicas=1))):
+        faults = {"crash_node": 1}
+
+        @invariant()
+        def serves(self):
+            assert self.state.serving_pods("web")
+
+    def interrupt(*_arguments):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(f"wavetank.stateful.runner.{phase}", interrupt)
+    trace = counterexample(Single, stateful_step_count=20)
+    sections = {each.title: each.lines for each in trace.explanation}
+    assert sections["Interrupted"] == ("the failure was not shrunk",) and sections["Cause"]
+    assert Single.replay_trace(trace).outcome == "same"

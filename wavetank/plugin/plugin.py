@@ -31,6 +31,13 @@ from wavetank.core.support.jobs import JobSettings, job_settings, parse_jobs
 from wavetank.core.support.model_checks import check_model_settings
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.status_line import showing_test_progress
+from wavetank.plugin.interrupts import (
+    InterruptForwarder,
+    is_simulation_test,
+    keeping_failures,
+    skipping_if_worker_is_interrupted,
+    stop_if_interrupted,
+)
 from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
 from wavetank.plugin.safe_reports import SafeReports
@@ -211,6 +218,12 @@ def _resolve_from_rootdir(config: pytest.Config, name: str) -> str:
     return str(in_root) if not Path(name).exists() and in_root.is_file() else name
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Let xdist's controller pass interrupts on to its workers."""
+    if session.config.pluginmanager.has_plugin("dsession"):
+        session.config.pluginmanager.register(InterruptForwarder(session.config))
+
+
 def _is_hunt_only(config: pytest.Config) -> bool:
     named = config.args_source is pytest.Config.ArgsSource.ARGS
     return bool(config.stash[_HUNTS_KEY]) and not named
@@ -327,6 +340,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         ),
         job_settings(_job_settings(item.config)),
         showing_test_progress(lambda: progress_of(item)),
+        keeping_failures(item),
     ):
         return (yield)
 
@@ -338,7 +352,8 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
         from wavetank.plugin.real import use_real_components
 
         use_real_components(item)
-    yield
+    with skipping_if_worker_is_interrupted(item):
+        yield
     if statistics := sys.modules.get("wavetank.stateful.statistics"):
         if simulations := sys.modules.get("wavetank.plugin.simulations"):
             simulations.finish_simulations(item)
@@ -351,6 +366,8 @@ def pytest_runtest_makereport(
 ) -> Generator[None, Any, Any]:
     """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
+    if call.when == "setup" and is_simulation_test(item):
+        report.wavetank_pid = os.getpid()  # for the InterruptForwarder
     if call.when == "call" and (statistics := sys.modules.get("wavetank.stateful.statistics")):
         for totals in statistics.pop_totals():
             if totals.runs:
@@ -366,6 +383,7 @@ def pytest_runtest_makereport(
     merging = sys.modules.get("wavetank.manifests.fixes.merging")
     if merging and (fixes := merging.pop_fixes()) and report.failed:
         setattr(report, FIXES_ATTRIBUTE, fixes)
+    stop_if_interrupted(item, report)
     return report
 
 

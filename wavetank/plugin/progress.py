@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from functools import partial
 from math import inf
 
 import pytest
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.status_line import StatusLine, live_line, occasional_lines
 
 LOG_SECONDS_VARIABLE = "WAVETANK_LOG_SECONDS"
@@ -59,12 +61,14 @@ def _terminal_line(config: pytest.Config) -> Iterator[Callable[[str], None]]:
 
 
 def _log_lines(item: pytest.Item) -> StatusLine:
-    def log(text: str) -> None:
-        with _uncaptured(item.config):
-            _end_line(item.config)
-            os.write(_STDERR, f"{item.nodeid}: {text}\n".encode(errors="replace"))
+    return nullcontext(occasional_lines(partial(log_at_once, item), log_seconds() or inf))
 
-    return nullcontext(occasional_lines(log, log_seconds() or inf))
+
+def log_at_once(item: pytest.Item, text: str) -> None:
+    """Write a message about a running test to standard error, which xdist's workers share."""
+    with suppress(OSError), _uncaptured(item.config):  # the terminal may be gone
+        _end_line(item.config)
+        os.write(_STDERR, escape_output(f"{item.nodeid}: {text}\n").encode(errors="replace"))
 
 
 def _uncaptured(config: pytest.Config) -> AbstractContextManager[object]:

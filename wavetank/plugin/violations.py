@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,9 +15,11 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import announce_failure
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
@@ -25,6 +28,7 @@ from wavetank.plugin.items import format_with_headline, report_deviation_impact,
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.report.explanation.failures import explain_trace
+from wavetank.report.terminal import format_explanation, format_failed_check
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
@@ -51,6 +55,15 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
         report.longrepr = f"{text}\n(-vv shows the Python traceback)"
 
 
+def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
+    """Save the counterexample of a test that is still running. Return its cause and its file."""
+    result = save_traces((trace,), trace_folder_of(item.config))
+    cause = [*format_failed_check(trace, "  "), *format_explanation(trace, "  ")]
+    files = [f"  saved {os.path.relpath(path)}" for path in result.saved]
+    files += [f"  {result.complaint}"] if result.complaint else []
+    return "\n".join([f"{trace.invariant} fails; the full report follows", *cause, *files])
+
+
 def _is_failed_check(error: BaseException) -> bool:
     return isinstance(error, AssertionError | pytest.fail.Exception)
 
@@ -64,6 +77,7 @@ def _save_and_format_plain_test(item: pytest.Item, error: BaseException, report:
         if traces and report.when == "call" and _is_failed_check(error):
             from wavetank.plugin.fixes import with_fix  # it imports Hypothesis
 
+            announce_failure(traces[0])
             traces[0] = with_fix(item, traces[0])
         return [_save_and_format_trace(item, each) for each in traces]
     except Exception as problem:  # the test may have patched anything; its own failure must show

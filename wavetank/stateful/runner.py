@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from hypothesis import settings
 
+from wavetank.core.support.failure_listener import announce_failure, announce_interrupt
+from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.stateful.phases.assumptions import search_timelines_of_class
-from wavetank.stateful.phases.context import MachineTest, case_conditions, set_up_test
+from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, set_up_test
 from wavetank.stateful.phases.failing_subjects import add_failing_subjects, add_packing_to_summary
 from wavetank.stateful.phases.fixes import add_fix
 from wavetank.stateful.phases.hypothesis_runs import replay_stored_failures, run_random_cases
@@ -24,13 +26,19 @@ from wavetank.stateful.phases.timelines import may_have_timelines
 from wavetank.stateful.statistics import runs_counted
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk, reduced_gc_frequency
-from wavetank.stateful.support.progress import reporting_progress
+from wavetank.stateful.support.progress import reporting_progress, showing_progress
+from wavetank.stateful.traces.machine_traces import add_section
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+_FURTHER_SECTIONS = {
+    "finding its margins": add_failure_margins,
+    "listing all failures": add_failing_subjects,
+}
 
 
 def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None:
@@ -41,29 +49,25 @@ def run_machine_test(machine: type[ModelMachine[Any]], wanted: settings) -> None
 
 def _run_phases(machine: type[ModelMachine[Any]], wanted: settings) -> None:
     # 1. Set up. If the block ends without a failure, it must have tested something.
-    with set_up_test(machine) as test:
-        with reporting_progress(machine.__name__, partial(runs_counted, machine)):
-            error = _find_failure(test, wanted)
-        if error is None:
-            add_packing_to_summary(test)
-            if test.wants_margins:
-                _run_phase(test, wanted, add_pass_margins, test, wanted)
-            return
-
-        # 5. Shrink. There is one failure, unless Hypothesis has raised a group of them.
-        failures = test.failures_in(error)
-        for each in failures:
-            each.shrunk = _run_phase(test, wanted, shrink_failure, each.machine, each.found)
-
-        # 6. Report. The pytest plugin prints and saves the trace that the error carries.
-        for each in failures:
-            _run_phase(test, wanted, attach_counterexample, each.machine, each.shrunk)
-            _run_phase(test, wanted, add_failure_margins, test, each, wanted)
-            _run_phase(test, wanted, add_failing_subjects, test, each, wanted)
-
-        # 7. Try remedies on changed manifests. One is reported only if phases 2 to 4 pass with it.
-        for each in failures[:1]:
-            add_fix(test, wanted, each, _find_failure)
+    with set_up_test(machine) as test, sigterm_as_interrupt():
+        try:
+            with reporting_progress(machine.__name__, partial(runs_counted, machine)):
+                error = _find_failure(test, wanted)
+        except KeyboardInterrupt:
+            if test.last_failure is None:
+                raise
+            error, failures = test.last_failure.found.error, [test.last_failure]
+            _report_after_interrupt(test, wanted, failures)
+        else:
+            if error is None:
+                _complete_summary(test, wanted)
+                return
+            # There is one failure, unless Hypothesis has raised a group of them.
+            failures = test.failures_in(error)
+            try:
+                _explain_failures(test, wanted, failures)
+            except KeyboardInterrupt:
+                _report_after_interrupt(test, wanted, failures)
         raise error_to_report(error, failures)
 
 
@@ -81,6 +85,49 @@ def _find_failure(test: MachineTest, wanted: settings) -> BaseException | None:
         # instead, and so stores it like a failure of its own.
         error = run_random_cases(test, wanted)
     return error
+
+
+def _complete_summary(test: MachineTest, wanted: settings) -> None:
+    add_packing_to_summary(test)
+    if test.wants_margins:
+        with showing_progress("the claims held; measuring their margins: "):
+            _run_phase(test, wanted, add_pass_margins, test, wanted)
+
+
+def _explain_failures(test: MachineTest, wanted: settings, failures: list[CaseFailure]) -> None:
+    # 5. Shrink and report. The pytest plugin saves the trace and shows its cause at once.
+    for each in failures:
+        with showing_progress(f"{each.found.name} fails; shrinking: "):
+            each.shrunk = _run_phase(test, wanted, shrink_failure, each.machine, each.found)
+        _report(test, wanted, each)
+
+    # 6. Add the margins, and the list of all that fails.
+    for each in failures:
+        for task, phase in _FURTHER_SECTIONS.items():
+            with showing_progress(f"{each.shrunk.name} fails; {task} (Ctrl-C ends it): "):
+                _run_phase(test, wanted, phase, test, each, wanted)
+            announce_failure(each.trace)
+
+    # 7. Try remedies on changed manifests. One is reported only if phases 2 to 4 pass with it.
+    for each in failures[:1]:
+        add_fix(test, wanted, each, _find_failure)
+
+
+def _report(test: MachineTest, wanted: settings, failure: CaseFailure) -> None:
+    if failure.trace is None:
+        _run_phase(test, wanted, attach_counterexample, failure.machine, failure.shrunk)
+    announce_failure(failure.trace)
+
+
+def _report_after_interrupt(
+    test: MachineTest, wanted: settings, failures: list[CaseFailure]
+) -> None:
+    """Report the failures as far as they have been shrunk and explained."""
+    announce_interrupt()
+    for each in failures:
+        _report(test, wanted, each)
+        missing = "shrunk" if each.shrunk is each.found else "explained completely"
+        add_section(each.shrunk.error, "Interrupted", [f"the failure was not {missing}"])
 
 
 def _run_phase(

@@ -8,13 +8,18 @@ from __future__ import annotations
 
 import signal
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from math import inf
+from time import monotonic
 
 STOP_SIGNALS = tuple(
     getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)
 )
 """The signals that are treated like Ctrl-C."""
+
+REPEATED_SIGNAL_SECONDS = 2.0
+"""Signals that arrive within this time count as one interrupt."""
 
 
 @contextmanager
@@ -61,13 +66,32 @@ def defer_interrupts() -> Iterator[list[int]]:
             raise KeyboardInterrupt
         received.append(number)
 
-    is_main = threading.current_thread() is threading.main_thread()
-    signals = (signal.SIGINT, *STOP_SIGNALS) if is_main else ()
-    handled = [each for each in signals if signal.getsignal(each) is signal.default_int_handler]
-    for each in handled:
-        signal.signal(each, note)
-    try:
+    with handling_interrupts(note):
         yield received
-    finally:
-        for each in handled:
-            signal.signal(each, signal.default_int_handler)
+
+
+class RaiseOnce:
+    """A handler that raises ``KeyboardInterrupt``, but not for a signal soon after another.
+
+    One interrupt may arrive twice: from the terminal or ``timeout``, and from a parent process.
+    """
+
+    def __init__(self) -> None:
+        self._ignored_until = -inf
+
+    def __call__(self, _number: int, _frame: object) -> None:
+        if monotonic() >= self._ignored_until:
+            self._ignored_until = monotonic() + REPEATED_SIGNAL_SECONDS
+            raise KeyboardInterrupt
+
+
+@contextmanager
+def handling_interrupts(handler: Callable[[int, object], None]) -> Iterator[None]:
+    """Within the block, call ``handler`` for each signal that would raise ``KeyboardInterrupt``."""
+    is_main = threading.current_thread() is threading.main_thread()
+    with ExitStack() as stack:
+        for each in (signal.SIGINT, *STOP_SIGNALS) if is_main else ():
+            before = signal.getsignal(each)
+            if before is signal.default_int_handler or isinstance(before, RaiseOnce):
+                stack.callback(signal.signal, each, signal.signal(each, handler))
+        yield

@@ -19,6 +19,7 @@ from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.support.status_line import status_line_of_test
 from wavetank.core.traces.trace import FIX_TITLE as FIX_TITLE
 from wavetank.core.variants.restrictions import cluster_config
@@ -87,6 +88,7 @@ def find_fix(test: FailedTest, setup: MachineSetup, seconds: float) -> list[str]
     except OutOfTime:
         lines = search.describe_interruption(f"within {seconds:g} CPU-seconds; {_MORE_TIME}")
     except KeyboardInterrupt:
+        announce_interrupt()
         lines = search.describe_interruption("before the search was interrupted")
     except Exception as error:  # the failure itself must still be reported
         lines = search.describe_unfinished_fix()

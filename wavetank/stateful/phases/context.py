@@ -15,6 +15,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -60,6 +61,11 @@ class CaseFailure:
     shrunk: MachineFailure = field(default=Factory(lambda self: self.found, takes_self=True))
     hypothesis_notes: list[str] = field(factory=list)
 
+    @property
+    def trace(self) -> Trace | None:
+        """The trace of the shrunk failure, once it has been reported."""
+        return getattr(self.shrunk.error, "wavetank_trace", None)
+
 
 class MachineTest:
     """One test of a ``machine`` class.
@@ -67,6 +73,7 @@ class MachineTest:
     - ``source``: why Hypothesis is running it.
     - ``timelines``: the outcome of their search, or None if it has not run.
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
+    - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
     - ``starts``: the source of generated clusters, if the machine has them.
@@ -81,6 +88,7 @@ class MachineTest:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
         self.timelines: TimelineOutcome | None = None
         self.failed_timeline: TimelineOutcome | None = None
+        self.last_failure: CaseFailure | None = None
         self.availability = WorstAvailability()
         self.timeline_plans: dict[bytes, object] = {}
         self.starts: RunStartGenerator | None = None
@@ -159,7 +167,13 @@ class MachineTest:
     def record_failure(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
         """Keep a failure whose error is about to be raised to Hypothesis."""
         own_notes = len(getattr(found.error, "__notes__", ()))
-        self._failures[id(found.error)] = CaseFailure(machine, found), own_notes
+        self.last_failure = CaseFailure(machine, found)
+        self._failures[id(found.error)] = self.last_failure, own_notes
+
+    def note_failed_timeline(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
+        """Keep a failure of the search. One on a slice may not happen on the whole cluster."""
+        if self.reduction is None or self.reduction.scope is Scope.WHOLE:
+            self.last_failure = CaseFailure(machine, found)
 
     def failures_in(self, error: BaseException) -> list[CaseFailure]:
         """Return the failures that Hypothesis has raised, with its notes taken off their errors."""

@@ -1,8 +1,9 @@
 """Reports on claims with subjects: all that fail, and how far the placements packed those checked.
 
-A test stops at its first failure. If that is of such a claim, the timelines are played on to their
-end, with each subject that fails set aside. The list depends only on that search, so it is the same
-whether the first failure was searched for or came from the example database.
+A test stops at its first failure. If that is of such a claim, the timelines are played on, with
+each subject that fails set aside, until they end or none is left. The list depends only on that
+search, so it is the same whether the first failure was searched for or came from the example
+database.
 """
 
 from __future__ import annotations
@@ -53,22 +54,22 @@ def add_failing_subjects(test: MachineTest, failure: CaseFailure, wanted: settin
         line = f"{shrunk.name} fails for {subject}; without timelines, no other is looked for"
         add_section(shrunk.error, FAILING_SUBJECTS_TITLE, [line])
         return
-    survey = _Survey(test, machine)
+    survey = _Survey(test, machine, (shrunk.name, subject))
     test.set_aside = set()
     try:
         survey.play(wanted)
     finally:
         test.set_aside = None
-    survey.failures.setdefault((shrunk.name, subject), ["in the run of this report"])
-    add_section(shrunk.error, FAILING_SUBJECTS_TITLE, survey.describe())
+        add_section(shrunk.error, FAILING_SUBJECTS_TITLE, survey.describe())
 
 
 class _Survey:
     """The search for all failing subjects. ``failures`` has the lines about each."""
 
-    def __init__(self, test: MachineTest, machine: Any) -> None:
+    def __init__(self, test: MachineTest, machine: Any, reported: tuple[str, str]) -> None:
         self._test, self._machine = test, machine
-        self.failures: dict[tuple[str, str], list[str]] = {}
+        self.failures = {reported: ["in the run of this report"]}
+        self._has_searched_all = False
         self._played: dict[Assumptions, TimelineCoverage] = {}
         self._cut_short: Counter[str] = Counter()
 
@@ -76,6 +77,8 @@ class _Survey:
         """Play the timelines under all assumptions, except a search that has already passed."""
         passed = totals_of(self._test.machine, self._test.setup()).timelines
         for assumptions in _usable_assumptions(self._test):
+            if self._is_complete():
+                return
             if assumptions == LUCKIEST and passed is not None:
                 self._played[assumptions] = passed
                 continue
@@ -85,7 +88,17 @@ class _Survey:
                     self._cut_short[f"an error: {outcome.bad_input}"] += 1
                 else:
                     self._set_aside(outcome.failure, assumptions)
+                if self._is_complete():
+                    return
             self._played[assumptions] = search.coverage()
+        self._has_searched_all = True
+
+    def _is_complete(self) -> bool:
+        """Return whether every subject of every claim has failed."""
+        selections = self._test.selections.items()
+        return all(
+            (name, key) in self.failures for name, each in selections for key in each.checked
+        )
 
     def _set_aside(self, failure: MachineFailure, assumptions: Assumptions) -> None:
         error = failure.error
@@ -122,6 +135,14 @@ class _Survey:
                 first, *causes = self.failures[name, key]
                 yield from (f"  {key}: {first}", *(f"    {each}" for each in causes))
             yield from selection.describe_unchecked(is_verbose=True)
+        for reason, times in self._cut_short.items():
+            yield f"{format_count(times, 'timeline')} ended early, at {reason}"
+        if self._has_searched_all:
+            yield from self._describe_search()
+        elif not self._is_complete():
+            yield "the search was interrupted, so the others are undecided"
+
+    def _describe_search(self) -> Iterator[str]:
         others = [each for key, each in self._played.items() if key != LUCKIEST]
         yield f"searched: {self._played[LUCKIEST].describe()}"
         if others:
@@ -132,8 +153,6 @@ class _Survey:
             limit = "" if all(each.is_complete for each in others) else ", which is not all"
             yield f"searched under {count}: {total}{limit}"
         yield from _describe_packing(self._test)
-        for reason, times in self._cut_short.items():
-            yield f"{format_count(times, 'timeline')} ended early, at {reason}"
         yield "random runs may find more once these are fixed or excluded"
 
 

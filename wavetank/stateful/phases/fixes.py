@@ -36,7 +36,6 @@ from wavetank.stateful.phases.timelines import (
     play_search,
 )
 from wavetank.stateful.statistics import totals_of
-from wavetank.stateful.support.cpu_limit import OutOfTime
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_traces import add_section, repeat_failure_with_reads
 
@@ -111,9 +110,6 @@ class _MachineTrials:
                 timelines = "its timelines and " if totals.timelines is not None else ""
                 self._passed = f"{timelines}{format_count(totals.runs, 'random run')}"
                 return None
-        # Hypothesis mistakes a case that was stopped early for a flaky strategy.
-        if isinstance(error.__context__, OutOfTime | KeyboardInterrupt):
-            raise error.__context__
         if not (failures := test.failures_in(error)):
             return Refutation(f"the test raises {type(error).__name__}: {error}")
         self._remember(found := failures[0].found, test.failed_timeline)

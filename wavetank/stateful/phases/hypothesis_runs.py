@@ -13,6 +13,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.phases.context import CaseSource, MachineTest
+from wavetank.stateful.support.cpu_limit import OutOfTime
 
 REUSED_SHARE = 0.1
 """The share of ``max_examples`` that Hypothesis spends on stored cases when it also generates."""
@@ -55,5 +56,8 @@ def _run_hypothesis(
     except BaseException as error:
         if not isinstance(error, Exception | BaseExceptionGroup) and not is_test_failure(error):
             raise
+        # Hypothesis mistakes a case that was stopped early for a flaky strategy.
+        if isinstance(error.__context__, OutOfTime | KeyboardInterrupt):
+            raise error.__context__ from None
         return error
     return None

@@ -32,9 +32,11 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
     space, shrunk, outcome = test.setup().assumptions, failure.shrunk, test.failed_timeline
     if space is None or outcome is None or outcome.failure is not failure.found:
         return
-    add_section(shrunk.error, "Margin", failure_thresholds(failure.machine, outcome, wanted))
-    if isinstance(shrunk.start, Assumptions):
-        add_section(shrunk.error, "Assumed", _assumed(space, shrunk.start, shrunk, test))
+    try:
+        add_section(shrunk.error, "Margin", failure_thresholds(failure.machine, outcome, wanted))
+    finally:  # the assumptions belong to the failure, even if the margins are interrupted
+        if isinstance(shrunk.start, Assumptions):
+            add_section(shrunk.error, "Assumed", _assumed(space, shrunk.start, shrunk, test))
 
 
 def _assumed(

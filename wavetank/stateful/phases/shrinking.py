@@ -30,6 +30,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.phases.argument_shrinking import shrink_arguments
+from wavetank.stateful.support.progress import show_progress
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -72,6 +73,7 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
 
     def repeat(script: MachineScript) -> MachineFailure | None:
         session.known.executed += 1
+        show_progress(lambda: f"trying {len(script.entries):,} steps")
         again = rerun_script(machine, script, session)
         return again if again is not None and again.is_like(found) else None
 

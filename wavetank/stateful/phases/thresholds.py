@@ -22,6 +22,7 @@ from wavetank.stateful.phases.timelines import (
     play_on_new_instance,
     play_search,
 )
+from wavetank.stateful.support.progress import show_progress
 
 MAX_SUSPECTS = 12
 """Most workloads that are tried one by one, to find the one whose duration matters."""
@@ -66,6 +67,7 @@ def passes_up_to(passes: Callable[[int], bool], passing: int, failing: int) -> i
     """Return the last of the seconds that pass, by bisection."""
     while failing - passing > 1:
         middle = (passing + failing) // 2
+        show_progress(partial("between {} and {} s".format, passing, failing))
         passing, failing = (middle, failing) if passes(middle) else (passing, middle)
     return passing
 

@@ -120,6 +120,8 @@ def _play_until_failure(
         except (BadInput, InvalidDefinition) as error:
             return TimelineOutcome(search.timeline.to_json(model), bad_input=error)
         if failure is not None:
+            if is_counted:
+                machine._wavetank_test.note_failed_timeline(machine, failure)
             return TimelineOutcome(search.timeline.to_json(model), failure)
         shared.advance()
     return TimelineOutcome()

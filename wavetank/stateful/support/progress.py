@@ -23,8 +23,9 @@ MAX_TIME_SHARE = 0.01
 class _Progress:
     """The status line of one test, which is opened on ``stack`` once the test has proved long."""
 
-    def __init__(self, stack: ExitStack) -> None:
+    def __init__(self, stack: ExitStack, prefix: str) -> None:
         self._stack, self._due = stack, monotonic() + SECONDS_BEFORE_PROGRESS
+        self._prefix = prefix
         self._show: Callable[[str], None] | None = None
         self.covered: list[str] = []
 
@@ -34,7 +35,7 @@ class _Progress:
         self._show = self._show or self._stack.enter_context(status_line_of_test())
         began, text = monotonic(), describe()
         self._due = began + max(REFRESH_SECONDS, (monotonic() - began) / MAX_TIME_SHARE)
-        self._show(text)
+        self._show(self._prefix + text)
 
 
 _PROGRESS: ContextVar[_Progress | None] = ContextVar("progress", default=None)
@@ -46,8 +47,7 @@ def reporting_progress(name: str, count_runs: Callable[[], int] = int) -> Iterat
 
     SIGTERM is an interrupt too. ``count_runs`` returns the number of random runs so far.
     """
-    with ExitStack() as stack, sigterm_as_interrupt():
-        token = _PROGRESS.set(progress := _Progress(stack))
+    with showing_progress() as progress:
         try:
             yield
         except KeyboardInterrupt as interrupt:
@@ -55,8 +55,14 @@ def reporting_progress(name: str, count_runs: Callable[[], int] = int) -> Iterat
             title = f"{name} was interrupted, so it is undecided. These had passed:"
             interrupt.add_note("\n  ".join((title, *lines)))
             raise
-        finally:
-            _PROGRESS.reset(token)
+
+
+@contextmanager
+def showing_progress(prefix: str = "") -> Iterator[_Progress]:
+    """Show the progress of the block, each line after ``prefix``."""
+    with ExitStack() as stack, sigterm_as_interrupt():
+        stack.callback(_PROGRESS.reset, _PROGRESS.set(progress := _Progress(stack, prefix)))
+        yield progress
 
 
 def show_progress(describe: Callable[[], str]) -> None:

@@ -1,0 +1,127 @@
+"""A failure that has been found survives an interrupt of pytest, or its death."""
+
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from tests.clock import HANG_SECONDS
+from tests.paths import ROOT
+from tests.stateful.traffic_apps import app, write
+from wavetank.core.traces.trace_file import read_trace
+
+pytestmark = pytest.mark.slow
+
+HEAD = """
+import glob, os, signal, time
+from wavetank.stateful import KubeMachine, requests_succeed
+
+def interrupt():
+    {send}
+    for _ in range({seconds} * 100):
+        time.sleep(0.01)
+"""
+MACHINE = """
+class Shop(KubeMachine):
+    manifests, start_converged = {manifests!r}, True
+    faults, user_operations, max_disturbances = {{"crash_node": 1}}, [], 1
+    answers = requests_succeed({target!r}, allow_partial=True)
+
+    def __init__(self):
+        super().__init__()
+        if {when}:
+            interrupt()
+
+TestShop = Shop.TestCase
+
+def test_later():
+    open("later", "w").close()
+"""
+PLAIN_TEST = """
+def test_crash(tank_simulation):
+    if glob.glob("traces/*.json"):
+        interrupt()
+    cluster = tank_simulation({manifests!r})
+    cluster.inject("crash_node", cluster.state.pods_of("basket")[0].spec.node_name)
+    assert cluster.state.serving_pods("basket")
+"""
+ONCE_SAVED = 'glob.glob("traces/*.json")'
+CAUSE = "Deployment basket has only 1 replica"
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Run a test file in a process group of its own. ``send`` is how it interrupts itself."""
+
+    def run(source, send, *arguments, target="*", when=ONCE_SAVED):
+        manifests = write(tmp_path, [*app("basket", replicas=1), *app("search", replicas=2)])
+        values = {"manifests": str(manifests), "target": target, "when": when}
+        text = (HEAD + source).format(send=send, seconds=HANG_SECONDS, **values)
+        (tmp_path / "test_shop.py").write_text(text)
+        return subprocess.run(
+            [sys.executable, "-m", "pytest", "-q", "--tank-fix-seconds=3600", *arguments],
+            cwd=tmp_path,
+            env=os.environ | {"PYTHONPATH": str(ROOT)},
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+            start_new_session=True,
+            capture_output=True,
+            text=True,
+            timeout=HANG_SECONDS,
+        )
+
+    return run
+
+
+def sections_of_trace(folder):
+    (path,) = folder.glob("traces/*.json")
+    return {
+        each.title: "\n".join(each.lines) for each in read_trace(path, to_view=True).explanation
+    }
+
+
+@pytest.mark.parametrize("source", [MACHINE, PLAIN_TEST], ids=["machine", "plain test"])
+def test_a_failure_is_shown_and_saved_before_anything_else_is_tried(run, source, tmp_path):
+    done = run(source, "os.kill(os.getpid(), signal.SIGKILL)")
+    assert done.returncode == -signal.SIGKILL
+    assert CAUSE in done.stderr and "saved traces/kube-" in done.stderr
+    assert CAUSE in sections_of_trace(tmp_path)["Cause"]
+
+
+@pytest.mark.parametrize(
+    "source, target, section",
+    [
+        (MACHINE, "*", "the others are undecided"),
+        (MACHINE, "basket", "before the search was interrupted"),
+        (PLAIN_TEST, "", "before the search was interrupted"),
+    ],
+    ids=["list", "fix", "fix of a plain test"],
+)
+def test_an_interrupt_gives_the_report_so_far_and_stops_pytest(
+    run, source, target, section, tmp_path
+):
+    done = run(source, "os.kill(os.getpid(), signal.SIGTERM)", target=target)
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert CAUSE in done.stdout and section in done.stdout
+    assert section in "".join(sections_of_trace(tmp_path).values())
+    assert not (tmp_path / "later").exists()
+
+
+@pytest.mark.parametrize(
+    "send",
+    ["os.kill(os.getppid(), signal.SIGTERM)", "os.killpg(0, signal.SIGINT)"],
+    ids=["SIGTERM for the controller", "Ctrl-C"],
+)
+def test_xdist_prints_the_report_of_an_interrupted_worker(run, send, tmp_path):
+    done = run(MACHINE, send, "-n1")
+    assert done.returncode == 2, done.stdout + done.stderr
+    assert "1 failed" in done.stdout and "the others are undecided" in done.stdout
+    assert "All failures" in sections_of_trace(tmp_path)
+    assert not (tmp_path / "later").exists()
+
+
+def test_xdist_reports_no_failure_for_an_undecided_test(run):
+    done = run(MACHINE, "os.kill(os.getppid(), signal.SIGTERM)", "-n1", when="True")
+    assert done.returncode == 2 and "1 skipped" in done.stdout and "failed" not in done.stdout
+    assert "Shop was interrupted, so it is undecided" in done.stderr

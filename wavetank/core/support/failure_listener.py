@@ -1,0 +1,50 @@
+"""Tells the test runner of a failure, or of an interrupt, while the failed test is still working.
+
+A failed test goes on to find margins, further failures and a fix. The pytest plugin listens, so
+that the failure is not lost meanwhile. It imports this module in every run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from wavetank.core.traces.trace import Trace
+
+
+class FailureListener(Protocol):
+    """The test runner's side."""
+
+    def on_failure(self, trace: Trace) -> None:
+        """Save and show a counterexample. The same one comes again when its explanation grows."""
+
+    def on_interrupt(self) -> None:
+        """Start no further test. This one has caught an interrupt, in order to report a failure."""
+
+
+_LISTENER: ContextVar[FailureListener | None] = ContextVar("failure_listener", default=None)
+
+
+@contextmanager
+def listening(listener: FailureListener) -> Iterator[None]:
+    """Send the announcements of the block to ``listener``."""
+    token = _LISTENER.set(listener)
+    try:
+        yield
+    finally:
+        _LISTENER.reset(token)
+
+
+def announce_failure(trace: Trace | None) -> None:
+    """Pass a counterexample to the listener, if both exist."""
+    if trace is not None and (listener := _LISTENER.get()) is not None:
+        listener.on_failure(trace)
+
+
+def announce_interrupt() -> None:
+    """Tell the listener, if there is one, that an interrupt was caught."""
+    if (listener := _LISTENER.get()) is not None:
+        listener.on_interrupt()

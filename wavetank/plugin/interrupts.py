@@ -1,0 +1,140 @@
+"""Keeps the failures of wavetank's tests when pytest is interrupted or killed.
+
+A failure is saved and shown as soon as it is found. SIGTERM acts like Ctrl-C, and the controller of
+pytest-xdist passes both on to its workers. Other tests of the project keep pytest's behaviour.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from wavetank.core.support.failure_listener import announce_interrupt, listening
+from wavetank.core.support.interrupts import (
+    RaiseOnce,
+    handling_interrupts,
+    sigterm_as_interrupt,
+)
+from wavetank.plugin.progress import log_at_once
+
+if TYPE_CHECKING:
+    from wavetank.core.traces.trace import Trace
+
+STOP_REASON = "interrupted; the remaining tests were not run"
+
+_INTERRUPTED_KEY = pytest.StashKey[bool]()
+
+
+def _is_machine(item: pytest.Item) -> bool:
+    return hasattr(getattr(item, "function", None), "wavetank_machine")
+
+
+def is_simulation_test(item: pytest.Item) -> bool:
+    """Return whether a test is the ``TestCase`` of a machine, or uses ``tank_simulation``."""
+    return _is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())
+
+
+@contextmanager
+def keeping_failures(item: pytest.Item) -> Iterator[None]:
+    """Run a test so that an interrupt does not lose its failure, or those of earlier tests."""
+    with ExitStack() as stack:
+        if is_simulation_test(item):
+            stack.enter_context(sigterm_as_interrupt())
+            stack.enter_context(handling_interrupts(RaiseOnce()))
+        stack.enter_context(listening(_Listener(item)))
+        yield
+
+
+class _Listener:
+    """The ``FailureListener`` of one test."""
+
+    def __init__(self, item: pytest.Item) -> None:
+        self._item = item
+        self._shown: set[tuple[object, ...]] = set()
+
+    def on_failure(self, trace: Trace) -> None:
+        from wavetank.plugin.violations import save_and_summarize
+
+        # A function that runs a machine itself may expect the failure.
+        is_final = _is_machine(self._item) or bool(trace.plain_test)
+        if is_final and not self._item.get_closest_marker("xfail"):
+            text = save_and_summarize(self._item, trace)
+            if (identity := (trace.invariant, trace.actions)) not in self._shown:
+                self._shown.add(identity)
+                log_at_once(self._item, text)
+
+    def on_interrupt(self) -> None:
+        self._item.stash[_INTERRUPTED_KEY] = True
+
+
+def stop_if_interrupted(item: pytest.Item, report: pytest.TestReport) -> None:
+    """Run no further test after one that an interrupt has ended, unless its own code went on."""
+    if item.stash.get(_INTERRUPTED_KEY, False) and not report.passed:
+        item.session.shouldfail = STOP_REASON
+
+
+@contextmanager
+def skipping_if_worker_is_interrupted(item: pytest.Item) -> Iterator[None]:
+    """In an xdist worker, end an undecided test as skipped. xdist would call it a crash."""
+    try:
+        yield
+    except KeyboardInterrupt as interrupt:
+        if not hasattr(item.config, "workerinput") or not is_simulation_test(item):
+            raise
+        announce_interrupt()
+        log_at_once(item, "\n".join(getattr(interrupt, "__notes__", ["interrupted"])))
+        pytest.skip("interrupted, so it is undecided")
+
+
+class InterruptForwarder:
+    """A plugin for xdist's controller, which would otherwise exit without its workers' reports.
+
+    It handles signals only while a worker on this computer runs a simulation test.
+    """
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._session: Any = config.pluginmanager.getplugin("dsession")
+        self._busy: dict[object, int] = {}
+        self._handlers = ExitStack()
+        self._is_interrupted = False
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_runtest_logreport(self, report: Any) -> None:
+        """Follow which workers are in such a test. Stop once the last has reported an interrupt."""
+        if report.when == "setup" and hasattr(report, "wavetank_pid"):
+            if report.node.gateway.spec.popen:
+                self._add(report.node, report.wavetank_pid)
+        elif report.when != "call":  # the teardown, or the crash of a worker
+            self._remove(getattr(report, "node", None))
+
+    def _add(self, node: object, pid: int) -> None:
+        if not self._busy:
+            self._handlers.enter_context(sigterm_as_interrupt())
+            self._handlers.enter_context(handling_interrupts(self._forward))
+        self._busy[node] = pid
+        if self._is_interrupted:
+            _terminate(pid)
+
+    def _remove(self, node: object) -> None:
+        if self._busy.pop(node, None) is not None and not self._busy:
+            self._handlers.close()
+            if self._is_interrupted:
+                raise pytest.Session.Interrupted(STOP_REASON)
+
+    def _forward(self, number: int, _frame: object) -> None:
+        if not self._is_interrupted:
+            self._is_interrupted, self._session.shouldstop = True, STOP_REASON
+            for pid in self._busy.values():
+                _terminate(pid)
+        elif number == signal.SIGINT:
+            raise KeyboardInterrupt
+
+
+def _terminate(pid: int) -> None:
+    with suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGTERM)
