@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -16,7 +15,6 @@ from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.failure_listener import announce_failure
-from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.saving import save_traces
@@ -106,24 +104,14 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
     return _save_and_format_trace(item, trace)
 
 
-def format_failure(trace: Trace) -> str:
-    """Return the report of a trace as text that is safe to print anywhere."""
-    return escape_output("\n".join(format_with_headline(trace)))
-
-
-def save_failure(item: pytest.Item, trace: Trace) -> Path | None:
-    """Save a test's trace and list it in the summary. Return its path, or None if it has none."""
-    return save_counterexample(item, trace, trace_folder_of(item.config))
-
-
 def _save_and_format_trace(item: pytest.Item, trace: Trace) -> str:
     folder = trace_folder_of(item.config)
-    save_failure(item, trace)
+    save_counterexample(item, trace, folder)
     impact_lines = (
         report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
     )
     return "\n".join(
-        [format_failure(trace), *format_real_confirmation(item.config, trace), *impact_lines]
+        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *impact_lines]
     )
 
 
