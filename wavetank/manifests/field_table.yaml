@@ -20,8 +20,6 @@ ObjectMeta:
     name namespace generateName labels ownerReferences finalizers uid resourceVersion generation
     creationTimestamp deletionTimestamp deletionGracePeriodSeconds
     annotations=controller.kubernetes.io/pod-deletion-cost
-    annotations=service.kubernetes.io/topology-mode
-    annotations=service.kubernetes.io/topology-aware-hints
     annotations=kubectl.kubernetes.io/restartedAt
   no effect: annotations managedFields selfLink
   ignored:
@@ -32,6 +30,7 @@ ObjectMeta:
     No node autoscaler or descheduler obeys it: >
       annotations=cluster-autoscaler.kubernetes.io/* annotations=karpenter.sh/do-not-*
       annotations=descheduler.alpha.kubernetes.io/*
+    It gives no hints: annotations=service.kubernetes.io/topology-*
     Nothing restarts pods when their configuration changes: annotations=*reloader.stakater.com/*
     All load balancers behave alike: >
       annotations=service.beta.kubernetes.io/* annotations=cloud.google.com/*
@@ -270,7 +269,9 @@ CrossVersionObjectReference:
   no effect: apiVersion
   ignored: {It is not scaled: kind=ReplicationController}
 HorizontalPodAutoscalerBehavior: {modelled: scaleUp scaleDown}
-HPAScalingRules: {modelled: policies selectPolicy stabilizationWindowSeconds tolerance}
+HPAScalingRules:
+  modelled: policies selectPolicy stabilizationWindowSeconds
+  ignored: {The tolerance is always 10 %: tolerance}
 HPAScalingPolicy: {modelled: type value periodSeconds}
 MetricSpec: {modelled: type resource containerResource pods object external}
 ResourceMetricSource: {modelled: name target}
