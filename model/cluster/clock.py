@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import propagation_delays, record_propagation
+from wavetank.model.cluster.health_checks import health_check_delays, record_health_checks
 from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
 from wavetank.model.cluster.processes import fire_due_timers
 from wavetank.model.evolve import evolve
@@ -72,6 +73,8 @@ def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
         delays |= set(_container_exit_delays(plane))
     if plane.config.endpoint_lag:
         delays.update(propagation_delays(plane))
+    if plane.health_checks:
+        delays.update(health_check_delays(plane))
     return tuple(sorted(wait for wait in delays if wait > 0))
 
 
@@ -92,6 +95,7 @@ def advance_clock(
     """
     if plane.config.endpoint_lag:
         plane = record_propagation(plane)
+    plane = record_health_checks(plane, seconds)
     return terminate_expired_leaders(
         cast, fire_due_timers(evolve(plane, clock=plane.clock + seconds))
     )

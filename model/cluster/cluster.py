@@ -212,6 +212,8 @@ class ControlPlane(ClusterQueries):
     - ``admission``: the admission configuration of a complete cluster, or None in any other.
     - ``propagating``: the endpoint changes on their way to the proxies (``endpoint_lag.py``).
     - ``node_operations``: the replacements and deletions of nodes that have not finished.
+    - ``health_checks``: by Service and node, when a load balancer's health check last passed
+      (``health_checks.py``).
     """
 
     config: KubeConfig
@@ -237,6 +239,7 @@ class ControlPlane(ClusterQueries):
     admission: Admission | None = field(default=None, repr=False, metadata={"digest": False})
     propagating: tuple[Propagation, ...] = ()
     node_operations: tuple[NodeOperation, ...] = ()
+    health_checks: FrozenMap[ObjectKey, FrozenMap[NodeName, Moment]] = FrozenMap()
 
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""

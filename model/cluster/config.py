@@ -212,6 +212,8 @@ class KubeConfig:
     - ``endpoint_lag``: the seconds, up to 300, after which an endpoint change reaches kube-proxy,
       DNS and the Ingress controller (``endpoint_lag.py``). With a number, every node runs
       kube-proxy. With None, only the nodes of the ``network`` model do, and nothing is delayed.
+    - ``load_balancer_lag``: the least and the most seconds that a cloud load balancer takes to
+      drop a node that fails its health check, or None for no delay. Machines set this field.
     - ``routes``: Gateway API routes that are not stored, but that ``failing_requests`` follows.
     - ``excluded_faults``: ``lose_readiness`` or ``container_crashes``, if it never happens although
       the limit that the two share allows it.
@@ -276,6 +278,7 @@ class KubeConfig:
     real_components: tuple[str, ...] = field(default=(), kw_only=True)
     requests: tuple[ApiRequest, ...] = field(default=(), kw_only=True)
     endpoint_lag: int | None = field(default=None, validator=_validate_lag, kw_only=True)
+    load_balancer_lag: tuple[int, int] | None = field(default=None, kw_only=True)
     routes: tuple[CustomResource, ...] = field(default=(), kw_only=True, metadata={"digest": False})
     durations: FrozenMap[str, Durations] = field(default=FrozenMap(), kw_only=True)
     bootstrap_until: int = field(default=0, kw_only=True)

@@ -1,7 +1,7 @@
 """The query ``failing_requests``: tries every path to a target, and every backend on it.
 
-No request is sent, and the state does not change. Clients do not retry. A backend that refers to no
-pod is outside the cluster, and is taken to answer.
+No request is sent, and the state does not change. Clients retry only with ``allow_partial``. A
+backend that refers to no pod is outside the cluster, and is taken to answer.
 """
 
 from __future__ import annotations
@@ -23,7 +23,13 @@ from wavetank.model.cluster.delivery import (
     network_policy_peer,
     port_owners,
 )
-from wavetank.model.cluster.request_paths import RequestPath, Router
+from wavetank.model.cluster.request_paths import (
+    ANY_ENTRY,
+    NODE_DOWN,
+    SAME_BACKEND,
+    RequestPath,
+    Router,
+)
 from wavetank.model.cluster.request_targets import (
     CONTAINER,
     RequestTarget,
@@ -48,7 +54,7 @@ from wavetank.model.services.outcome import ANSWERED, FailingRequest, RequestOut
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
 
-POD_STOPPED, NOT_LISTENING, NODE_DOWN = "pod stopped", "pod not listening", "node down"
+POD_STOPPED, NOT_LISTENING = "pod stopped", "pod not listening"
 DENIED, CONNECTION_CUT = "denied", "connection cut"
 
 Failures = list[FailingRequest]
@@ -85,21 +91,24 @@ class _Search:
         return [each for path in self._router.paths_to(target) for each in self._on_path(path)]
 
     def _on_path(self, path: RequestPath) -> Failures:
+        """Return the path's failures. With ``allow_partial``, only those that no retry escapes."""
         failures: Failures = []
         results: dict[Backend, tuple[FailingRequest | None, Failures]] = {}
         for choice in path.choices:
-            nodes = (choice.node,) if choice.node else ()
+            nodes, found = (choice.node,) if choice.node else (), []
             if not choice.backends:
-                failures.append(evolve(_failure(path, choice.reason, choice.message), nodes=nodes))
+                found.append(evolve(_failure(path, choice.reason, choice.message), nodes=nodes))
             for backend in choice.backends:
                 if backend not in results:
                     results[backend] = self._deliver(path, backend)
-                    failures += results[backend][1]
                 own, calls = results[backend]
-                if own is not None:
-                    failures.append(evolve(own, nodes=nodes))
-                elif self._allow_partial and not calls:
-                    return []
+                found += calls if own is None else [evolve(own, nodes=nodes)]
+                if self._allow_partial and not (own or calls or path.retries == SAME_BACKEND):
+                    if path.retries == ANY_ENTRY:
+                        return []
+                    break
+            else:
+                failures += found
         return list(dict.fromkeys(failures))
 
     def _deliver(

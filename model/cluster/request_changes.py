@@ -115,7 +115,7 @@ class RequestChanges:
             if not old or not new or old.node != new.node:
                 yield _EVERY_SERVICE
                 continue
-            if is_powered_off(before, name) != is_powered_off(after, name):
+            if is_powered_off(before, name) != is_powered_off(after, name) or old.gone != new.gone:
                 yield _EVERY_SERVICE
             for _, was, now in _changes(old.pods, new.pods):
                 yield from self._behind((now or was).key)
@@ -134,9 +134,10 @@ class RequestChanges:
                 yield from _without_rules(after.objects(Service), chains)
 
     def _with_time(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
-        """Yield the Services of the pods that are stopping, or that begin or cease to respond."""
+        """Yield the Services with health checks, or pods that stop or begin or cease to respond."""
         if before.clock == after.clock:
             return
+        yield from before.health_checks
         for node, machine in after.machines.items():
             skew = after.processes[ProcessName(kubelet_process_name(node))].skew
             since = min(before.clock, after.clock) + skew

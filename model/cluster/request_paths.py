@@ -4,8 +4,9 @@ A node with a kube-proxy routes by the rules that it has written. Without one, i
 rules that a proxy would write for the stored EndpointSlices. Where DNS and the Ingress controller
 do not run, they see what the most advanced proxy sees, and so do Gateways.
 
-Clients run on the nodes that have power and are Ready. A load balancer's health checks notice a
-lost node at once, and a lost local endpoint as soon as that node's proxy does.
+Clients run on the nodes that have power and are Ready. A load balancer sends to the nodes that
+pass its health check, and to those that did so recently (``health_checks.py``). Without any, the
+providers drop requests or spread them over all nodes, and either counts as a failure.
 """
 
 from __future__ import annotations
@@ -17,19 +18,27 @@ from typing import TYPE_CHECKING, Any
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.service import EndpointSlice, Service, ServicePort
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Endpoint, EndpointSlice, Service, ServicePort
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.index import InformerCache
 from wavetank.model.client.view import View
 from wavetank.model.cluster.delivery import has_node_ports, is_powered_off, node_port_destination
 from wavetank.model.cluster.request_targets import RequestTarget, gateway_routes
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.forwarding import Backend, ServiceChain, format_destination
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, resolve_dns_name
-from wavetank.model.services.endpoints import EndpointsByBackend, PortKey, group_endpoints_by_port
+from wavetank.model.services.endpoints import (
+    EndpointsByBackend,
+    PortKey,
+    group_endpoints_by_port,
+    is_serving_terminating,
+    node_local_endpoints,
+)
 from wavetank.model.services.gateway import route_service_ports
 from wavetank.model.services.ingress import (
     INGRESS_CONTROLLER,
@@ -37,8 +46,14 @@ from wavetank.model.services.ingress import (
     find_service_port,
     ingress_routes,
     route_backends,
+    uses_cluster_ip,
 )
-from wavetank.model.services.load_balancer import is_load_balancer_member
+from wavetank.model.services.load_balancer import (
+    MIN_HEALTH_CHECK_SECONDS,
+    checks_local_endpoints,
+    has_load_balancer,
+    is_load_balancer_member,
+)
 from wavetank.model.services.network_policy import (
     EXTERNAL_CLIENT,
     INGRESS_PROXY,
@@ -57,10 +72,15 @@ from wavetank.model.values import frozen
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
 
-CLUSTER_IP = "cluster IP"
+CLUSTER_IP, LOAD_BALANCER = "cluster IP", "load balancer"
 
 NOT_FOUND, NO_ENTRY, NO_ENDPOINTS = "not found", "no entry", "no endpoints"
+NODE_DOWN = "node down"
+ANY_ENTRY, SAME_ENTRY, SAME_BACKEND = "any entry", "same entry", "same backend"
 
+LATE_HEALTH_CHECKS = "the load balancer's health checks take"
+
+_INTERNAL, _EXTERNAL = "internalTrafficPolicy", "externalTrafficPolicy"
 _ROUTING_KINDS = (Service.kind, EndpointSlice.kind)
 _ANY_PORT = ServicePort(0)
 
@@ -85,6 +105,8 @@ class RequestPath:
     - ``name``, ``service``, ``port``: as in ``FailingRequest``.
     - ``source``, ``protocol``: the client and its protocol, as NetworkPolicies see them.
     - ``choices``: one for each place where a request may enter.
+    - ``retries``: where a client's next attempt may go: to ``ANY_ENTRY``, to another backend of the
+      ``SAME_ENTRY``, or only to the ``SAME_BACKEND``.
     """
 
     name: str
@@ -93,6 +115,7 @@ class RequestPath:
     port: int = 0
     protocol: str = "TCP"
     source: Peer = UNKNOWN_PEER
+    retries: str = ANY_ENTRY
 
 
 class Router:
@@ -136,10 +159,7 @@ class Router:
         elif not needs_proxy_rules(service):
             yield from (self._headless_path(service, port) for port in ports)
         else:
-            for port in ports:
-                chains = self._chains(service, port, nodes, is_external=False)
-                choices = _choices(service, chains, "internalTrafficPolicy", "no node is up")
-                yield RequestPath(CLUSTER_IP, target.key, choices, port.port, port.protocol)
+            yield from (self._cluster_ip_path(service, port, nodes) for port in ports)
 
     def views(self) -> Iterator[View]:
         """Yield the caches in which a backend may be listed, the least stale first."""
@@ -154,6 +174,17 @@ class Router:
             return True
         return not service.spec.selector and bool(self._plane.object("Endpoints", key_of(service)))
 
+    def _cluster_ip_path(
+        self, service: Service, port: ServicePort, nodes: Iterable[NodeName]
+    ) -> RequestPath:
+        chains = self._chains(service, port, nodes, is_external=False)
+        choices = _choices(service, chains, _INTERNAL, "no node is up")
+        is_sticky = any(chain and chain.sticky_seconds for chain in chains.values())
+        retries = SAME_BACKEND if is_sticky else SAME_ENTRY
+        return RequestPath(
+            CLUSTER_IP, key_of(service), choices, port.port, port.protocol, retries=retries
+        )
+
     def _headless_path(self, service: Service, port: ServicePort) -> RequestPath:
         view, meta = self._view_of(CLUSTER_DNS.name) or self.shared_view, service.metadata
         records = resolve_dns_name(view, f"{meta.name}.{meta.namespace}.svc")
@@ -165,32 +196,63 @@ class Router:
         return RequestPath("DNS", key_of(service), (Choice(backends),), port.port, port.protocol)
 
     def _external_path(self, service: Service, port: ServicePort) -> RequestPath:
-        name, nodes, why = "node port", self._entry_nodes, "no node is up"
-        if is_balanced := service.spec.type == "LoadBalancer":
-            members = {n.metadata.name for n in self._nodes if is_load_balancer_member(n)}
-            name, nodes = "load balancer", [each for each in nodes if each in members]
-            why = "every node is down, or excluded from load balancers"
-        chains = self._chains(service, port, nodes, is_external=True)
-        if chains and is_balanced and _is_local(service, "externalTrafficPolicy"):
-            chains = self._healthy_chains(service, port, chains)
-            why = "none of its nodes has a ready endpoint, and externalTrafficPolicy is Local"
-        choices = _choices(service, chains, "externalTrafficPolicy", why)
+        if has_load_balancer(service):
+            name, choices = LOAD_BALANCER, self._load_balancer_choices(service, port)
+        else:
+            chains = self._chains(service, port, self._entry_nodes, is_external=True)
+            name, choices = "node port", _choices(service, chains, _EXTERNAL, "no node is up")
         return RequestPath(
             name, key_of(service), choices, port.port, port.protocol, EXTERNAL_CLIENT
         )
 
-    def _healthy_chains(
-        self, service: Service, port: ServicePort, chains: dict[NodeName, ServiceChain | None]
-    ) -> dict[NodeName, ServiceChain | None]:
-        """Keep the nodes that have a ready endpoint or, if none has, a terminating one."""
-        serving = {node: chain for node, chain in chains.items() if chain and chain.backends}
-        ready = [
-            node
-            for node in serving
-            for each in _endpoints(self._proxy_view(node), service, port).values()
-            if each.ready and each.node_name == node
-        ]
-        return {node: serving[node] for node in ready or serving}
+    def nodes_passing_health_check(self, service: Service) -> list[NodeName]:
+        """Return the nodes of the Service's load balancer whose health check passes now."""
+        nodes = [each for each in self._entry_nodes if each in self._load_balancer_members]
+        if not checks_local_endpoints(service):
+            return nodes
+        return [n for n in nodes if any(e.ready for e in self._local_endpoints(service, n))]
+
+    def _local_endpoints(self, service: Service, node: NodeName) -> Iterator[Endpoint]:
+        view = self._proxy_view(node)
+        for port in service.spec.ports:
+            yield from node_local_endpoints(_endpoints(view, service, port), node).values()
+
+    def _load_balancer_choices(self, service: Service, port: ServicePort) -> tuple[Choice, ...]:
+        """Return the choice on each node that the load balancer may not have dropped yet."""
+        plane, healthy = self._plane, self.nodes_passing_health_check(service)
+        least, most = plane.config.load_balancer_lag or (MIN_HEALTH_CHECK_SECONDS, 0)
+        members = [each for each in self._entry_nodes if each in self._load_balancer_members]
+        why = "every node is down, or excluded from load balancers"
+        if members and not healthy:
+            why = "none of its nodes has a ready endpoint, and externalTrafficPolicy is Local"
+            healthy = [each for each in members if self._is_just_terminating(service, each, least)]
+        chains = self._chains(service, port, healthy, is_external=True)
+        if checks_local_endpoints(service):
+            chains = {node: chain for node, chain in chains.items() if chain and chain.backends}
+        choices = list(_choices(service, chains, _EXTERNAL, why))
+        passed = plane.health_checks.get(key_of(service), FrozenMap())
+        late = f"{LATE_HEALTH_CHECKS} {most} s to notice"
+        for node in (each for each in self._load_balancer_members if each not in healthy):
+            if node not in passed or plane.clock >= passed[node] + most:
+                continue
+            if is_powered_off(plane, node):
+                choices.append(Choice((), node, NODE_DOWN, f"the node is down, and {late}"))
+            elif chain := self._chains(service, port, (node,), is_external=True).get(node):
+                message = f"the node has no endpoint left, and {late}"
+                choices.append(Choice(chain.backends, node, NO_ENDPOINTS, message))
+        return tuple(choices)
+
+    def _is_just_terminating(self, service: Service, node: NodeName, seconds: int) -> bool:
+        """Return whether an endpoint has been terminating for less than that long on the node."""
+        plane = self._plane
+        for each in filter(is_serving_terminating, self._local_endpoints(service, node)):
+            pod = plane.object(Pod, f"{service.metadata.namespace}/{each.pod}")
+            if pod is None or (meta := pod.metadata).deletion_timestamp is None:
+                return True  # the stale endpoint is the failure
+            began = meta.deletion_timestamp - (meta.deletion_grace_period_seconds or 0)
+            if plane.clock < began + (plane.config.endpoint_lag or 0) + seconds:
+                return True
+        return False
 
     def _paths_through(self, target: RequestTarget) -> Iterator[RequestPath]:
         proxies = self._ingresses if target.kind == Ingress.kind else gateway_routes(self._plane)
@@ -205,7 +267,7 @@ class Router:
                 yield from self._proxied_path(proxy, key, port)
 
     def _proxied_path(self, proxy: Any, key: ObjectKey, wanted: int | str) -> Iterator[RequestPath]:
-        """Yield the path through an Ingress or a route, whose proxy sends directly to pods."""
+        """Yield the path through an Ingress or a route, whose proxy sends to ready pods."""
         name, view = _proxy_name(proxy.kind, key_of(proxy)), self.shared_view
         if proxy.kind == Ingress.kind:
             if self._is_down(INGRESS_CONTROLLER):
@@ -218,6 +280,9 @@ class Router:
             return
         elif (port := find_service_port(service, wanted)) is None:
             yield _dead_end(name, key, NOT_FOUND, f"the Service has no port {wanted}")
+        elif uses_cluster_ip(proxy) and needs_proxy_rules(service):
+            path = self._cluster_ip_path(service, port, self._entry_nodes)
+            yield evolve(path, name=name, source=INGRESS_PROXY)
         else:
             backends = route_backends(view, IngressRoute("", "/", "", key, wanted, key_of(proxy)))
             choices = (Choice(backends),)
@@ -227,13 +292,13 @@ class Router:
         self, service: Service, port: ServicePort, nodes: Iterable[NodeName], *, is_external: bool
     ) -> dict[NodeName, ServiceChain | None]:
         """Return each node's rule for a port, or None. Nodes that are starting are left out."""
-        is_local = _is_local(service, "internalTrafficPolicy")
+        is_local = _is_local(service, _INTERNAL)
         destination = format_destination(service_cluster_ip(service), port.port, port.protocol)
         if is_external:
             # Only a complete cluster allocates node ports. Without a number, the port has no rule
             # of its own: it shares that of the cluster IP, if their policies agree.
-            is_shared = is_local == _is_local(service, "externalTrafficPolicy")
-            is_local = _is_local(service, "externalTrafficPolicy")
+            is_shared = is_local == _is_local(service, _EXTERNAL)
+            is_local = _is_local(service, _EXTERNAL)
             destination = node_port_destination(port) or destination * is_shared
         chains: dict[NodeName, ServiceChain | None] = {}
         shared = _endpoints(self.shared_view, service, port)
@@ -252,6 +317,13 @@ class Router:
     @cached_property
     def _nodes(self) -> tuple[Node, ...]:
         return self._plane.objects(Node)
+
+    @cached_property
+    def _load_balancer_members(self) -> dict[NodeName, None]:
+        """The members, in order. A node pool removes a node before it shuts the node down."""
+        machines = self._plane.machines
+        names = (NodeName(n.metadata.name) for n in self._nodes if is_load_balancer_member(n))
+        return dict.fromkeys(n for n in names if n in machines and not machines[n].gone)
 
     @cached_property
     def _entry_nodes(self) -> list[NodeName]:

@@ -2,8 +2,9 @@
 
 Models the routing rules of ``networking/v1`` as ``ingress-nginx`` implements them. The most
 specific host wins, then an exact path, then the longest prefix, then the first Ingress by name. The
-controller sends requests directly to the pods in its own informer caches, bypassing the nodes'
-proxy rules.
+controller sends requests directly to the ready endpoints in its own informer caches, bypassing the
+nodes' proxy rules. Unlike kube-proxy, it never falls back to terminating ones
+(``getEndpointsFromSlices`` in internal/ingress/controller/endpointslices.go).
 
 An ImplementationSpecific path is treated as a prefix. One controller serves all Ingress classes,
 and it does not retry a request on another pod. A parameter named ``way`` is an
@@ -16,7 +17,7 @@ from collections.abc import Iterable, Iterator
 
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.json_mapping import UntypedFields
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.client.controller import Controller
@@ -26,8 +27,10 @@ from wavetank.model.machines.forwarding import Backend
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ObjectKey, ProcessName
 from wavetank.model.services.endpoints import group_endpoints_by_port, usable_backends
-from wavetank.model.services.proxy import slice_service_key
+from wavetank.model.services.proxy import needs_proxy_rules, slice_service_key
 from wavetank.model.values import frozen
+
+SERVICE_UPSTREAM_ANNOTATION = "nginx.ingress.kubernetes.io/service-upstream"
 
 
 @frozen
@@ -139,8 +142,17 @@ def route_backends(view: View, way: IngressRoute) -> tuple[Backend, ...]:
     slices = view.list(EndpointSlice, service.metadata.namespace)
     endpoints = group_endpoints_by_port(
         each for each in slices if slice_service_key(each) == way.service
-    )
-    return usable_backends(endpoints.get((port.name, port.protocol), {}))
+    ).get((port.name, port.protocol), {})
+    ingress = view.get(Ingress, way.of) if Ingress.kind in view.kinds else None
+    if ingress and uses_cluster_ip(ingress) and needs_proxy_rules(service):
+        return usable_backends(endpoints)
+    return tuple(backend for backend, each in endpoints.items() if each.ready)
+
+
+def uses_cluster_ip(proxy: KubeObject) -> bool:
+    """Return whether an Ingress sends to the cluster IP, so that kube-proxy chooses the pod."""
+    value = proxy.metadata.annotations.get(SERVICE_UPSTREAM_ANNOTATION)
+    return proxy.kind == Ingress.kind and value in ("1", "t", "T", "true", "TRUE", "True")
 
 
 def find_service_port(service: Service, wanted: int | str) -> ServicePort | None:

@@ -15,10 +15,15 @@ from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failing_requests import CONNECTION_CUT, DENIED
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.request_paths import LATE_HEALTH_CHECKS, LOAD_BALANCER, NODE_DOWN
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.semantic_types import ProcessName
-from wavetank.model.services.load_balancer import EXCLUDE_LABEL, is_load_balancer_member
+from wavetank.model.services.load_balancer import (
+    EXCLUDE_LABEL,
+    checks_local_endpoints,
+    is_load_balancer_member,
+)
 from wavetank.model.services.outcome import Called, Continued, FailingRequest, Requested
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.report.explanation.causes import (
@@ -80,10 +85,15 @@ def explain_failed_request(
     """Return why a request fails in the last state of a history."""
     plane = history.plane
     service = plane.stored_object(Service.kind, request.service) if request.service else None
+    checks = 0
     if isinstance(request, FailingRequest):
         why, is_denied = request.message, request.reason == DENIED
         entry = request.nodes[0] if request.nodes else ""
         pod = _find_pod(history, lambda each: key_of(each) == request.pod)
+        if service and request.path == LOAD_BALANCER and plane.config.load_balancer_lag:
+            checks = plane.config.load_balancer_lag[1] * checks_local_endpoints(service)
+        if LATE_HEALTH_CHECKS in why:
+            return tuple(_explain_late_health_checks(history, service, request, checks))
     else:
         why, is_denied = request.outcome.why, request.outcome.is_denied
         entry, address = getattr(request, "entry", ""), request.outcome.address
@@ -103,7 +113,7 @@ def explain_failed_request(
     # The workload's causes add the wider picture, such as all replicas on one node.
     wider = explain_workload(history, causes[0].workload) if causes else ()
     own = [each for each in wider if each.pod == key_of(pod)] or causes
-    routes = tuple(_explain_stale_route(history, pod, entry))
+    routes = tuple(_explain_stale_route(history, pod, entry, checks))
     if routes and routes[0].field:
         # With a hook, the deletion would have been harmless, unless it leaves no pod.
         is_covered = any(is_pod_serving(plane, each) for each in _siblings(plane, causes[0]))
@@ -126,9 +136,36 @@ def _address_of(pod: Pod) -> str:
     return pod_ip(pod.metadata.uid) if has_number else pod.status.pod_ip
 
 
-def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cause]:
-    """Yield why requests still go to a pod that has stopped."""
-    plane, lag = history.plane, history.plane.config.endpoint_lag
+def _explain_late_health_checks(
+    history: History, service: Service, request: FailingRequest, checks: int
+) -> Iterator[Cause]:
+    """Yield why a load balancer still sends to a node that is down, or has lost its last pod."""
+    plane, node, selector = history.plane, request.nodes[0], LabelSelector(service.spec.selector)
+    pod = _find_pod(
+        history,
+        lambda each: (
+            (each.spec.node_name, each.metadata.namespace) == (node, service.metadata.namespace)
+            and matches(selector, each.metadata.labels)
+        ),
+    )
+    is_up = request.reason != NODE_DOWN
+    if pod and is_up and (routes := list(_explain_stale_route(history, pod, node, checks))):
+        yield from routes
+    else:
+        text = f"requests still enter on node {node}: {request.message}"
+        fault = None if is_up else history.last_disturbance(lambda each: node in each.sentence())
+        kind = CauseKind.STALE_ROUTE
+        yield object_cause(kind, plane, service, text, "spec.type", fault, workload="")
+    yield from explain_pod(history, pod)[:1] if pod else ()
+
+
+def _explain_stale_route(history: History, pod: Pod, entry: str, checks: int) -> Iterator[Cause]:
+    """Yield why requests still go to a pod that has stopped.
+
+    ``checks`` are the seconds that a load balancer needs to notice that the node has no such pod.
+    """
+    plane, endpoint_lag = history.plane, history.plane.config.endpoint_lag
+    lag = (endpoint_lag or 0) + checks
     router = f"kube-proxy on {entry}" if entry else "a proxy"
     if entry and (entry in plane.cut or not _is_proxy_up(plane, entry)):
         state = "cannot reach the API server" if entry in plane.cut else "is down"
@@ -165,7 +202,10 @@ def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cau
         why = f"its preStop hook waits only {hook} s"
     else:
         return
-    late = f", and endpoint changes take {lag} s to arrive" if lag else ""
+    late = f", and endpoint changes take {endpoint_lag} s to arrive" if endpoint_lag else ""
+    if checks:
+        router = "the load balancer"
+        late += f"; with externalTrafficPolicy Local, its health checks take {checks} s to drop a node"
     text = f"stopped while {router} still routed to it: {why}{late}"
     yield pod_cause(CauseKind.STALE_ROUTE, before, pod, text, field)
 

@@ -18,7 +18,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.model.machines.behaviour import ANY_WORKLOAD
 from wavetank.search.assumptions.durations import (
-    ENDPOINTS,
+    CLUSTER_DURATIONS,
     MAX_SECONDS,
     SHUTDOWN,
     Range,
@@ -149,7 +149,7 @@ class AssumptionSpace:
         if (given := assumptions.seconds.get(f"{name} {key}")) is not None:
             return given
         if (given := assumptions.seconds.get(name)) is not None:
-            return given if name == ENDPOINTS else min(given, possible.most)
+            return given if name in CLUSTER_DURATIONS else min(given, possible.most)
         is_fixed = possible.is_declared and DURATIONS not in self.vary
         return possible.most if is_fixed or name in assumptions.longest else possible.least
 

@@ -19,10 +19,25 @@ from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.durations import startup_limits
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Durations
+from wavetank.model.services.load_balancer import (
+    MAX_HEALTH_CHECK_SECONDS,
+    MIN_HEALTH_CHECK_SECONDS,
+    has_load_balancer,
+)
 
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
+LOAD_BALANCER = "load_balancer"
 
-DEFAULT_MAX_SECONDS = {STARTUP: 30, SHUTDOWN: 30, RUN: 900, ENDPOINTS: DEFAULT_ENDPOINT_LAG}
+CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER)
+"""The durations that belong to no workload."""
+
+DEFAULT_MAX_SECONDS = {
+    STARTUP: 30,
+    SHUTDOWN: 30,
+    RUN: 900,
+    ENDPOINTS: DEFAULT_ENDPOINT_LAG,
+    LOAD_BALANCER: MAX_HEALTH_CHECK_SECONDS,
+}
 """The upper end of each default range. The lower end is 0."""
 
 MAX_SECONDS = 7 * 86_400
@@ -51,11 +66,13 @@ class DurationRanges:
     - ``endpoints``: the range of propagation, or None if there is no Service.
     - ``scripted``: the workloads whose ranges apply only once they run an image without a
       ``Behaviour``.
+    - ``load_balancer``: the range of its health checks, or None if no Service has one.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
     endpoints: Range | None
     scripted: tuple[str, ...] = ()
+    load_balancer: Range | None = None
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -63,6 +80,8 @@ class DurationRanges:
             yield from ((key, name, each) for name, each in own.items())
         if self.endpoints is not None:
             yield ANY_WORKLOAD, ENDPOINTS, self.endpoints
+        if self.load_balancer is not None:
+            yield ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations whose range has more than one value."""
@@ -90,6 +109,10 @@ class DurationRanges:
         )
         lag = self.endpoints and pick(ANY_WORKLOAD, ENDPOINTS, self.endpoints)
         fields: dict[str, Any] = {"durations": FrozenMap(durations)} if takes_time else {}
+        if (checks := self.load_balancer) and (most := pick(ANY_WORKLOAD, LOAD_BALANCER, checks)):
+            # A short delay is the worst for a Service with no ready pod, so a run has both ends.
+            least = checks.least if checks.is_declared else MIN_HEALTH_CHECK_SECONDS
+            fields["load_balancer_lag"] = (min(least, most), most)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
     def describe(self, show: Callable[[str, str, Range], str]) -> Iterator[str]:
@@ -105,6 +128,8 @@ class DurationRanges:
                 yield f"{title} {ordered[0][0]}{f' ({others})' if others else ''}"
         if self.endpoints is not None:
             yield f"endpoint propagation {show(ANY_WORKLOAD, ENDPOINTS, self.endpoints)}"
+        if self.load_balancer is not None:
+            yield f"load balancer {show(ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer)}"
         if names := ", ".join(map(short_name, self.scripted)):
             yield f"except that a Behaviour decides for the first image of {names}"
 
@@ -137,7 +162,8 @@ def duration_ranges(
     for each in objects:
         if each.kind in _WORKLOAD_KINDS and not _is_owned_by_workload(each):
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
-    declared, endpoints = _parse_option(option, workloads)
+    declared, of_cluster = _parse_option(option, workloads)
+    endpoints, load_balancer = map(of_cluster.get, CLUSTER_DURATIONS)
     shared = declared.get(ANY_WORKLOAD, {})
     defaults = {name: Range(0, DEFAULT_MAX_SECONDS[name]) for name in (STARTUP, SHUTDOWN, RUN)}
     ranges = {ANY_WORKLOAD: defaults | shared}
@@ -159,7 +185,13 @@ def duration_ranges(
         endpoints = Range(config.endpoint_lag, config.endpoint_lag, is_declared=True)
     if endpoints is None and any(each.kind == "Service" for each in objects):
         endpoints = Range(0, DEFAULT_MAX_SECONDS[ENDPOINTS])
-    return DurationRanges(ranges, endpoints, tuple(scripted))
+    if load_balancer is None and config.load_balancer_lag is not None:
+        load_balancer = Range(*config.load_balancer_lag, is_declared=True)
+    if load_balancer is None and any(map(has_load_balancer, objects)):
+        # Only a test that lets endpoint changes take no time has an instant load balancer.
+        is_timed = endpoints and endpoints.is_declared and endpoints.most
+        load_balancer = Range(MIN_HEALTH_CHECK_SECONDS if is_timed else 0, MAX_HEALTH_CHECK_SECONDS)
+    return DurationRanges(ranges, endpoints, tuple(scripted), load_balancer)
 
 
 def _is_owned_by_workload(obj: Any) -> bool:
@@ -214,18 +246,18 @@ def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> 
 
 def _parse_option(
     option: Any, workloads: Mapping[str, Any]
-) -> tuple[dict[str, dict[str, Range]], Range | None]:
-    """Return the declared ranges by workload, and that of the endpoints."""
+) -> tuple[dict[str, dict[str, Range]], dict[str, Range]]:
+    """Return the declared ranges by workload, and those of the cluster."""
     if not isinstance(option, Mapping):
         raise BadInput(f"durations: expected a dict such as {_EXAMPLE}, found {option!r:.60}")
     declared: dict[str, dict[str, Range]] = {}
-    endpoints = None
+    of_cluster = {}
     for name, value in option.items():
         if isinstance(value, Mapping):
             own = declared.setdefault(_workload_key(name, workloads), {})
             own |= {key: _parse_range(key, each, f"{name}: ") for key, each in value.items()}
-        elif name == ENDPOINTS:
-            endpoints = _parse_range(name, value)
+        elif name in CLUSTER_DURATIONS:
+            of_cluster[name] = _parse_range(name, value)
         elif name in DEFAULT_MAX_SECONDS:
             declared.setdefault(ANY_WORKLOAD, {})[name] = _parse_range(name, value)
         else:
@@ -233,7 +265,7 @@ def _parse_option(
                 f"durations: {name}: expected a dict of durations, as in {_EXAMPLE}"
                 f"{did_you_mean(str(name), DEFAULT_MAX_SECONDS)}"
             )
-    return declared, endpoints
+    return declared, of_cluster
 
 
 def _workload_key(name: Any, workloads: Mapping[str, Any]) -> str:
@@ -252,8 +284,9 @@ def _workload_key(name: Any, workloads: Mapping[str, Any]) -> str:
 
 
 def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
-    if workload and name == ENDPOINTS:
-        raise BadInput(f"durations: {workload}endpoints apply to the cluster, as in {_EXAMPLE}")
+    if workload and name in CLUSTER_DURATIONS:
+        verb = "apply" if name == ENDPOINTS else "applies"
+        raise BadInput(f"durations: {workload}{name} {verb} to the cluster, as in {_EXAMPLE}")
     if name not in DEFAULT_MAX_SECONDS:
         raise BadInput(
             f"durations: {workload}unknown duration {name!r}"
@@ -261,7 +294,7 @@ def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
         )
     ends = tuple(value) if isinstance(value, tuple | list) else (value, value)
     is_pair = len(ends) == 2 and all(type(each) is int for each in ends)
-    limit = MAX_ENDPOINT_LAG if name == ENDPOINTS else MAX_SECONDS
+    limit = MAX_ENDPOINT_LAG if name in CLUSTER_DURATIONS else MAX_SECONDS
     if not is_pair or not 0 <= ends[0] <= ends[1] <= limit:
         raise BadInput(
             f"durations: {workload}{name}: expected whole seconds up to {limit:,}, or a "

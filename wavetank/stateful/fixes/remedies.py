@@ -47,6 +47,7 @@ from wavetank.model.kubelet.durations import startup_limits
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.services.load_balancer import checks_local_endpoints
 from wavetank.search.assumptions.durations import RUN, STARTUP, DurationRanges
 
 MIN_SLEEP_SECONDS, SLEEP_MARGIN_SECONDS, SHUTDOWN_SECONDS = 5, 3, 25
@@ -131,6 +132,11 @@ _NOTHING = Proposal("", ())
 
 def _pre_stop_sleep(target: Target, _: int) -> Proposal:
     lag = target.ranges.endpoints.most if target.ranges.endpoints else 0
+    caveat, services = "", filter(checks_local_endpoints, target.manifests.of_kind("Service"))
+    is_balanced = any(target.workload in selected_workloads(target.manifests, e) for e in services)
+    if is_balanced and (checks := target.ranges.load_balancer):
+        lag += checks.most
+        caveat = f"the load balancer is assumed to drop a node within {checks.most} s"
     seconds, longest, edits = max(MIN_SLEEP_SECONDS, lag + SLEEP_MARGIN_SECONDS), 0, []
     for path, each, behaviour in target.servers():
         hook = (each.rest.get("lifecycle") or {}).get(PRE_STOP) or {}
@@ -144,7 +150,7 @@ def _pre_stop_sleep(target: Target, _: int) -> Proposal:
     if target.workload.spec.termination_grace_period_seconds <= longest:
         edits.append(target.edit_pod("terminationGracePeriodSeconds", longest + SHUTDOWN_SECONDS))
         texts.append(f"a grace period of {longest + SHUTDOWN_SECONDS} s")
-    return Proposal(" and ".join(texts), tuple(edits))
+    return Proposal(" and ".join(texts), tuple(edits), caveat)
 
 
 def _probe_handler(target: Target, container: Container, behaviour: Behaviour) -> Any:

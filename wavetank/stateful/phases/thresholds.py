@@ -12,7 +12,15 @@ from hypothesis import settings
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
-from wavetank.search.assumptions.durations import ENDPOINTS, RUN, SHUTDOWN, STARTUP, short_name
+from wavetank.search.assumptions.durations import (
+    CLUSTER_DURATIONS,
+    ENDPOINTS,
+    LOAD_BALANCER,
+    RUN,
+    SHUTDOWN,
+    STARTUP,
+    short_name,
+)
 from wavetank.search.timelines.playback import play_timeline
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -34,6 +42,7 @@ _CONDITIONS = {
     SHUTDOWN: "{} stops in under {} s",
     RUN: "{} runs for under {} s",
     ENDPOINTS: "{}endpoint changes reach the proxies in under {} s",
+    LOAD_BALANCER: "{}the load balancer drops a node in under {} s",
 }
 
 
@@ -81,12 +90,13 @@ def _duration_thresholds(
     for name, assumed in space.assumed_seconds(timeline.assumptions).items():
         if not max(assumed.values()) or not _passes(machine, timeline, name, 0):
             continue
-        suspects = [key for key, n in assumed.items() if n and name != ENDPOINTS][:MAX_SUSPECTS]
+        is_shared = name in CLUSTER_DURATIONS
+        suspects = [key for key, n in assumed.items() if n and not is_shared][:MAX_SUSPECTS]
         key = next((k for k in suspects if _passes(machine, timeline, f"{name} {k}", 0)), None)
         duration = name if key is None else f"{name} {key}"
         most = max(assumed.values()) if key is None else assumed[key]
         limit, holds = _threshold(machine, space, timeline, duration, most, wanted)
-        subject = "" if name == ENDPOINTS else "every workload" if key is None else short_name(key)
+        subject = "" if is_shared else "every workload" if key is None else short_name(key)
         condition = _CONDITIONS[name].format(subject, limit)
         if holds:
             yield f"holds if {condition}; this run assumes {most} s"
