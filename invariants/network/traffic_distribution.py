@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.endpoints import is_topology_mode_auto
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.network.kube_proxy import slices_of
@@ -22,7 +23,7 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 
 def prefers_same_zone(service: Service) -> bool:
     """Return whether the Service prefers endpoints in the client's zone."""
-    return bool(service.spec.rest.get("trafficDistribution"))
+    return bool(service.spec.rest.get("trafficDistribution")) and not is_topology_mode_auto(service)
 
 
 def zone_of(plane: ControlPlane, node: str) -> str:

@@ -6,12 +6,13 @@ there is nothing to change.
 
 A drain is a key in kubectl's queue: it cordons the node, lists its pods, evicts them, and retries
 until they are gone or the node is uncordoned. Pods that arrive on the node later are not evicted,
-and DaemonSet pods are skipped, as with ``--ignore-daemonsets``.
+and DaemonSet pods are skipped, as with ``--ignore-daemonsets``. Models kubectl/pkg/drain (filters.go
+and ``evictPods``).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeAlias
 
 from wavetank.model.api.batch import Job
@@ -44,6 +45,12 @@ from wavetank.model.values import frozen
 
 DRAIN_RETRY_SECONDS = 5
 
+FORCE, DELETE_EMPTYDIR_DATA = "--force", "--delete-emptydir-data"
+DRAIN_FLAGS = (FORCE, DELETE_EMPTYDIR_DATA)
+
+_RETRIED_EVICTION_CODES = (404, 429, 503, 504)
+"""kubectl itself retries only a 429. After an outage of the API server, its user runs it again."""
+
 MAX_CONFLICT_ATTEMPTS = 5
 """Maximum number of attempts at a change that fails with a conflict."""
 
@@ -54,9 +61,10 @@ DrainPodsByNode: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
 
 @frozen
 class DrainKey:
-    """The work queue key of a drain. ``node``: the name of the node being drained."""
+    """The work queue key of a drain of the ``node``. ``flags`` are as in the action ``Drain``."""
 
     node: NodeName
+    flags: tuple[str, ...] | None = None
 
     def __str__(self) -> str:
         return f"drain of {self.node}"
@@ -85,18 +93,48 @@ def drain(view: View, key: DrainKey) -> Reconciling:
         )
     on_node = [pod for pod in view.on_node(Pod, key.node) if not is_terminal(pod)]
     if key.node not in listed:
+        if refused := pods_refused_by_drain(on_node, key.flags):
+            return Reconciled(note=f"the drain fails: cannot delete {', '.join(refused)}")
         listed = listed.set(
             key.node, tuple(pod.metadata.uid for pod in on_node if is_drainable(pod))
         )
         yield Remember(listed)
     remaining = [pod for pod in on_node if pod.metadata.uid in listed[key.node]]
-    for pod in remaining:
-        if not is_deleting(pod):
-            yield Evict(key_of(pod))
+    for pod in [each for each in remaining if not is_deleting(each)]:
+        response: Response = yield Evict(key_of(pod))
+        if key.flags is not None and _ends_eviction(response):
+            remaining.remove(pod)
+            listed = (yield Recall()).set(key.node, tuple(e.metadata.uid for e in remaining))
+            yield Remember(listed)
     if remaining:
         return Reconciled(DRAIN_RETRY_SECONDS, f"pods remaining: {len(remaining)}")
     yield Remember(listed.discard(key.node))
-    return Reconciled(note="the node is drained")
+    left = ", ".join(key_of(each) for each in on_node if key.flags is not None and is_drainable(each))
+    return Reconciled(note=f"the drain ends, and leaves {left}" if left else "the node is drained")
+
+
+def _ends_eviction(response: Response) -> bool:
+    """Return whether kubectl gives up on a pod, as it does if two budgets select it."""
+    is_retried = response.code in _RETRIED_EVICTION_CODES or "being terminated" in response.message
+    return not (response.ok or is_retried)
+
+
+def pods_refused_by_drain(on_node: Iterable[Pod], flags: tuple[str, ...] | None) -> list[str]:
+    """Return the pods for which a drain with these flags fails before it evicts any."""
+    missing = () if flags is None else [each for each in DRAIN_FLAGS if each not in flags]
+    return [
+        f"{key_of(pod)} without {flag}"
+        for pod in on_node
+        for flag in missing
+        if is_drainable(pod) and not is_terminal(pod) and _needs_flag(pod, flag)
+    ]
+
+
+def _needs_flag(pod: Pod, flag: str) -> bool:
+    if flag == FORCE:
+        return controller_of(pod) is None
+    volumes: Any = pod.spec.rest.get("volumes") or ()
+    return any(each.get("emptyDir") is not None for each in volumes)
 
 
 def is_drainable(pod: Pod) -> bool:

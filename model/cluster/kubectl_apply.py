@@ -3,7 +3,8 @@
 Models kubectl/pkg/cmd/apply, and ``CreateThreeWayMergePatch`` of apimachinery/pkg/util. Client-side
 apply keeps the manifest in an annotation. Its patch sets the fields in which the live object
 differs from the new manifest, and removes those that only the previous manifest had. Fields that
-others have set are preserved. Server-side apply sends the manifest, and is forced.
+others have set are preserved, unless the manifest has a null for them (``diffMaps`` in
+strategicpatch/patch.go). Server-side apply sends the manifest, and is forced.
 
 Throughout, ``wanted`` is the new manifest, and ``how`` is the patch type: ``merge`` or
 ``strategic`` for client-side apply, ``apply`` for server-side apply. ``written`` is the manifest
@@ -147,7 +148,10 @@ def written_json(obj: Any, source: Any = None) -> str:
     if source is not None:
         namespace = {"namespace": obj.metadata.namespace} if obj.metadata.namespace else {}
         manifest = _written_fields(manifest, source)
-        manifest["metadata"] |= namespace
+        # The API server ignores these nulls, and kubectl replaces that of the annotations.
+        metadata = manifest["metadata"].items()
+        kept = {k: v for k, v in metadata if v is not None or k in ("labels", "finalizers")}
+        manifest["metadata"] = kept | namespace
     manifest["metadata"].get("annotations", {}).pop(LAST_APPLIED_ANNOTATION, None)
     return to_canonical_json(manifest)
 
@@ -161,11 +165,9 @@ def _written_fields(value: Any, source: Any) -> Any:
         source = source | {"data": True}
     # The encoding omits zero values such as ``paused: false``, which an apply restores.
     zeros = {key: each for key, each in source.items() if each in (False, "") and key not in value}
-    return zeros | {
-        key: _written_fields(each, source[key])
-        for key, each in value.items()
-        if source.get(key) is not None
-    }
+    nulls = {key: None for key, each in source.items() if each is None and key != "status"}
+    written = {k: _written_fields(each, source[k]) for k, each in value.items() if k in source}
+    return zeros | written | nulls
 
 
 def three_way_patch(
@@ -203,9 +205,8 @@ def _object_patch(
     previous: JsonObject, wanted: JsonObject, live: JsonObject, field: openapi.FieldSchema
 ) -> JsonObject:
     patch = three_way_patch(previous, wanted, live, field.type.removeprefix("[]"))
-    return (
-        patch | {RETAIN_KEYS: sorted(wanted)} if patch and "retainKeys" in field.strategy else patch
-    )
+    retained = sorted(key for key, value in wanted.items() if value is not None)
+    return patch | {RETAIN_KEYS: retained} if patch and "retainKeys" in field.strategy else patch
 
 
 def _list_patch(

@@ -23,6 +23,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.initial_state import add_node
 from wavetank.model.cluster.kubectl import (
     WORKLOAD_KINDS,
+    DRAIN_FLAGS,
     DrainKey,
     apply,
     cordon,
@@ -160,10 +161,17 @@ class Uncordon(OfNode):
 
 @frozen
 class Drain(OfNode):
-    """A user drains a node, cordoning it and evicting its pods."""
+    """A user drains a node, cordoning it and evicting its pods.
+
+    ``flags``: which of ``--force`` and ``--delete-emptydir-data`` one run of ``kubectl drain`` has.
+    With None it has both, and is repeated after any error, as node pools do.
+    """
+
+    flags: tuple[str, ...] | None = None
 
     def sentence(self) -> str:
-        return f"a user drains node {self.node}"
+        missing = [each for each in DRAIN_FLAGS if self.flags is not None and each not in self.flags]
+        return f"a user drains node {self.node}" + f" without {' or '.join(missing)}" * bool(missing)
 
 
 @frozen
@@ -295,18 +303,16 @@ def _cordon_operation(plane: ControlPlane, action: Cordon | Uncordon) -> Kubectl
 
 def is_draining(plane: ControlPlane, node: NodeName) -> bool:
     """Return whether kubectl is draining the node."""
-    key, process = DrainKey(node), plane.processes[KUBECTL]
-    return (
-        key in process.queue
-        or any(each == key for _, each in process.later)
-        or any(each.key == key for each in process.running.values())
-    )
+    process = plane.processes[KUBECTL]
+    running = (each.key for each in process.running.values())
+    keys = (*process.queue, *(key for _, key in process.later), *running)
+    return any(isinstance(key, DrainKey) and key.node == node for key in keys)
 
 
 def _drain_operation(plane: ControlPlane, action: Drain) -> KubectlOperation | None:
     if is_draining(plane, action.node) or plane.object(Node.kind, action.node) is None:
         return None
-    key = DrainKey(action.node)
+    key = DrainKey(action.node, action.flags)
     return KubectlOperation(start_drain, (key,), key)
 
 

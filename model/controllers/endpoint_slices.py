@@ -12,6 +12,7 @@ modelled.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from itertools import chain, islice
 
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.kinds import owner_of
@@ -44,7 +45,12 @@ from wavetank.model.controllers.endpoint_slice_packing import (
     is_placeholder_slice,
     plan_slice_writes,
 )
-from wavetank.model.controllers.topology_hints import with_topology_hints
+from wavetank.model.controllers.topology_hints import (
+    has_automatic_hints,
+    with_automatic_hints,
+    with_topology_hints,
+    zone_and_cpu,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -139,7 +145,10 @@ def endpoints_by_ports(
             ports = resolve_endpoint_ports(service, pod)
             endpoint = with_topology_hints(endpoint, service, nodes)
             by_ports[ports] = (*by_ports.get(ports, ()), endpoint)
-    return by_ports
+    if not has_automatic_hints(service):
+        return by_ports
+    hinted = iter(with_automatic_hints([*chain(*by_ports.values())], nodes.values()))
+    return {ports: tuple(islice(hinted, len(each))) for ports, each in by_ports.items()}
 
 
 @program
@@ -158,6 +167,9 @@ def reconcile(view: View, key: str) -> Reconciling:
     nodes = view.list(Node) if Node.kind in view.kinds else ()
     by_name = {each.metadata.name: each for each in nodes}
     pods = with_labels(view.cache(Pod).objects, namespace, service.spec.selector)
+    if Node.kind in view.kinds and not service.spec.publish_not_ready_addresses:
+        # reconcileByAddressType skips a pod whose Node is missing.
+        pods = [each for each in pods if each.spec.node_name in by_name]
     wanted = endpoints_by_ports(service, pods, by_name)
     if not wanted and is_placeholder_slice(existing, empty_slice(service)):
         owned = existing
@@ -256,8 +268,12 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == EndpointSlice.kind:
         keys = (service_key_of_slice(each) for each in (event.obj, event.old) if each is not None)
         return tuple(dict.fromkeys(filter(None, keys)))  # a user may have changed its labels
-    if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
-        return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
+    if event.kind == Node.kind:
+        if event.type == "ADDED":  # upstream retries a sync until its pods' nodes are cached
+            return tuple(map(key_of, view.list(Service)))
+        is_same = event.type == "MODIFIED" and zone_and_cpu(event.old) == zone_and_cpu(event.obj)
+        services = () if is_same else view.list(Service)
+        return tuple(key_of(each) for each in services if has_automatic_hints(each))
     pod, old = event.obj, event.old or event.obj
     if event.type == "MODIFIED" and _has_only_become_terminal(old, pod):
         return ()

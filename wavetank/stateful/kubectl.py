@@ -28,6 +28,7 @@ from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl import parse_workload_name
+from wavetank.model.cluster.kubectl import DELETE_EMPTYDIR_DATA, FORCE, pods_refused_by_drain
 from wavetank.model.cluster.node_copies import clone_node, unused_copy_name, with_label_changes
 from wavetank.model.cluster.node_pool import (
     BOOT_SECONDS,
@@ -219,9 +220,21 @@ class Kubectl:
             protect_claim_in_use(self._execution, key)
         return self._perform(DeleteObject(f"{kind} {key}"))
 
-    def drain(self, node: str | KubeObject) -> bool:
-        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow."""
-        return self._perform(Drain(self._node(node)))
+    def drain(
+        self, node: str | KubeObject, *, force: bool = True, delete_emptydir_data: bool = True
+    ) -> bool:
+        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow.
+
+        The options are kubectl's flags, but are on by default. Without ``force``, a pod that has no
+        controller makes it return False and evict nothing; without the other, one with an emptyDir.
+        """
+        if not (force and delete_emptydir_data):
+            self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
+        name = self._node(node)
+        flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
+        pods = (each for each in self._plane.objects("Pod") if each.spec.node_name == name)
+        is_refused = bool(pods_refused_by_drain(pods, flags))
+        return self._perform(Drain(name, flags)) and not is_refused
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""

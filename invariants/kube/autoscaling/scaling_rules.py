@@ -7,6 +7,7 @@ load that the target's annotations declare.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from fractions import Fraction
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -22,6 +23,7 @@ from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.apiserver.requests import Delete, Patch, Update
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -49,7 +51,28 @@ def cpu_utilization(target: Any, pods: list[Pod]) -> int | None:
         return None
     if any(f"{USAGE_PREFIX}cpu" in pod.metadata.annotations for pod in ready):
         return None
-    return int(load) * (1 if annotation.endswith("m") else 1000) * 100 // sum(requests)
+    share = Fraction(int(load) * (1 if annotation.endswith("m") else 1000), len(ready))
+    return sum(min(share, usage_limit(pod, "cpu") or share) for pod in ready) * 100 // sum(requests)
+
+
+def usage_limit(pod: Pod, resource: str, container: str | None = None) -> int | None:
+    """Return the most that a pod, or one container, can use in milli-units; None for no limit."""
+    spec = pod.spec
+    limits = [
+        each.resources.limits.get(resource, 0)
+        for each in (*spec.containers, *spec.init_containers)
+        if each in spec.containers or each.restart_policy == "Always"
+        if container in (None, each.name)
+    ]
+    of_pod = spec.resources.limits.get(resource, 0) if spec.resources else 0
+    least = min(filter(None, (of_pod, sum(limits) * all(limits))), default=None)
+    return least and least * (1 if resource == "cpu" else 1000)
+
+
+def tolerance_of(scaler: HorizontalPodAutoscaler, direction: str) -> Fraction:
+    """Return the autoscaler's tolerance for ``scaleUp`` or ``scaleDown``, by default 10 %."""
+    own = ((scaler.spec.behavior or {}).get(direction) or {}).get("tolerance")
+    return Fraction(parse_quantity("0.1" if own is None else str(own), 10**9), 10**9)
 
 
 def _cpu_requests(pod: Pod) -> list[int]:
@@ -159,9 +182,9 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         if shares_scale_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
         replicas, spec = target.spec.replicas, scaler.spec
-        # Above the 10% tolerance, with one percentage point for rounding.
-        too_few = utilization * 10 > goal * 11 + 10 and replicas < spec.max_replicas
-        too_few = too_few and _scales_up_promptly(scaler)
+        # Above the tolerance, with one percentage point for rounding.
+        too_few = utilization > goal * (1 + tolerance_of(scaler, "scaleUp")) + 1
+        too_few = too_few and replicas < spec.max_replicas and _scales_up_promptly(scaler)
         # The load fits on one replica fewer and is below the tolerance, with two points for
         # rounding.
         fewer_would_do = (utilization + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)

@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.endpoints import (
     has_only_placeholder_slice,
     inherited_labels,
     is_slice_of_service,
+    is_topology_mode_auto,
     managed_services,
     managing_service_key,
     resolved_ports,
@@ -84,6 +85,9 @@ def find_hint_error(service: Service, endpoint: Endpoint) -> Iterator[str]:
             expected["forNodes"] = [endpoint.node_name]
     hints = endpoint.rest.get("hints") or {}
     actual = {field: [each["name"] for each in names] for field, names in hints.items()}
+    if is_topology_mode_auto(service):  # any one zone may get a ready endpoint
+        is_hinted = endpoint.conditions.ready and "forZones" in actual
+        expected = {"forZones": actual["forZones"][:1]} if is_hinted else {}
     if actual != expected:
         yield f"the hints of endpoint {endpoint.pod} are {actual}; expected {expected}"
 

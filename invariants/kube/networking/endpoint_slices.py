@@ -29,6 +29,7 @@ from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.public_facts import is_watching_stream
 from wavetank.invariants.kube.oracle.state import (
     runs_controllers,
     stored,
@@ -122,9 +123,10 @@ def _find_stalled_service_errors(plane: ControlPlane, stalled: set[str]) -> Iter
 
 
 def _find_outdated_slices(plane: ControlPlane, services: Iterable[Service]) -> Iterator[str]:
-    pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
+    slices = plane.objects(EndpointSlice.kind)
     for service in services:
-        if has_only_placeholder_slice(service, slices) and not backend_pods(service, pods):
+        is_empty = has_only_placeholder_slice(service, slices)
+        if is_empty and not backend_pods(service, _pods_expected_in_slices(plane, service, [])):
             continue
         owned = [
             s for s in slices if is_controlled_by(s, service) and is_slice_of_service(s, service)
@@ -139,10 +141,11 @@ def _find_outdated_slices(plane: ControlPlane, services: Iterable[Service]) -> I
 def _pods_expected_in_slices(
     plane: ControlPlane, service: Service, slices: list[EndpointSlice]
 ) -> Sequence[Pod]:
-    """Return the pods, but not those that the real controller has skipped for lack of a Node."""
+    """Return the pods, but not those that the controller has skipped for lack of a Node."""
     pods = plane.objects(Pod.kind)
     is_real = ENDPOINT_SLICE_CONTROLLER in plane.config.real_components
-    if not is_real or service.spec.publish_not_ready_addresses:
+    watches_nodes = is_real or is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
+    if not watches_nodes or service.spec.publish_not_ready_addresses:
         return pods
     listed_nodes = {endpoint.node_name for each in slices for endpoint in each.endpoints}
     return [

@@ -11,6 +11,7 @@ from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 
 SLICE_MANAGED_BY_LABEL = {
@@ -44,6 +45,21 @@ def backend_pods(service: Service, pods: Iterable[Pod]) -> list[Pod]:
         and pod.status.pod_ip
         and not is_terminal(pod)
     ]
+
+
+def cached_backend_pods(service: Service, view: View) -> list[Pod]:
+    """Return the backend pods that a sync lists, which need their Node unless all are published."""
+    pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
+    if "Node" not in view.kinds or service.spec.publish_not_ready_addresses:
+        return pods
+    return [pod for pod in pods if view.get("Node", pod.spec.node_name) is not None]
+
+
+def is_topology_mode_auto(service: Service) -> bool:
+    """Return whether an annotation, which overrides trafficDistribution, asks for zone hints."""
+    annotations = service.metadata.annotations
+    mode = annotations.get("service.kubernetes.io/topology-mode")
+    return annotations.get("service.kubernetes.io/topology-aware-hints", mode) in ("Auto", "auto")
 
 
 def resolved_ports(service: Service, pod: Pod) -> set[tuple[str, int, str, str | None]]:

@@ -23,6 +23,8 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
     LOAD_PREFIX,
     USAGE_PREFIX,
     shares_scale_target,
+    tolerance_of,
+    usage_limit,
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
@@ -113,11 +115,13 @@ def _parse_milli(quantity: Any) -> int | None:
     return None
 
 
-def _pod_usages(target: Any, pods: list[Pod], name: str) -> Iterator[int | None]:
+def _pod_usages(
+    target: Any, pods: list[Pod], name: str, container: str | None
+) -> Iterator[int | None]:
     """Yield each pod's usage of the metric in milli-units, or None if it has none.
 
     A pod's own usage annotation comes first. Otherwise the ready pods share the load that the
-    target's annotation declares.
+    target's annotation declares, each up to its limit.
     """
     load = _parse_milli(target.metadata.annotations.get(LOAD_PREFIX + name))
     ready_count = sum(map(is_ready, pods))
@@ -125,6 +129,7 @@ def _pod_usages(target: Any, pods: list[Pod], name: str) -> Iterator[int | None]
         usage = _parse_milli(pod.metadata.annotations.get(USAGE_PREFIX + name))
         if usage is None and load is not None and pod.status.phase == "Running":
             usage = ceil(load / ready_count) if is_ready(pod) else 0
+            usage = min(usage, usage_limit(pod, name, container) or usage)
         yield usage
 
 
@@ -139,9 +144,14 @@ def _is_cpu_initializing(pod: Pod, now: int) -> bool:
     return not is_ready(pod) and changed_at - pod.status.start_time < CPU_SAMPLE_WINDOW
 
 
-def _is_within_tolerance(ratio: Fraction) -> bool:
-    """Return whether the usage ratio is within 10 % of 1, the default tolerance."""
-    return abs(ratio - 1) <= Fraction(1, 10)
+def _is_within_tolerance(scaler: Any, ratio: Fraction, rounding: Fraction) -> bool:
+    """Return whether the usage ratio is within the tolerance of its direction.
+
+    Floats include both bounds of the default tolerance, but may miss those of another.
+    """
+    tolerance = tolerance_of(scaler, "scaleUp" if ratio > 1 else "scaleDown")
+    is_exact = tolerance == Fraction(1, 10)
+    return abs((ratio if is_exact else _with_rounding_error(ratio, rounding)) - 1) <= tolerance
 
 
 def _with_rounding_error(ratio: Fraction, rounding: Fraction) -> Fraction:
@@ -174,7 +184,8 @@ def _sample_pods(
     if percent and any(name not in each for of_pod in requests.values() for each in of_pod):
         return None
     measured, missing, unready = [], [], []
-    for pod, usage in zip(pods, _pod_usages(target, pods, name), strict=True):
+    usages = _pod_usages(target, pods, name, source.get("container"))
+    for pod, usage in zip(pods, usages, strict=True):
         requested = sum(each.get(name, 0) for each in requests[pod.metadata.name])
         # CPU requests are already in milli-units.
         requested *= 1 if name == "cpu" else 1000
@@ -225,7 +236,7 @@ def _replicas_for_pod_metric(
     ) < 0
     return (
         state.current_replicas
-        if _is_within_tolerance(adjusted_ratio)
+        if _is_within_tolerance(state.scaler, adjusted_ratio, rounding)
         or (changes_direction and len(measured) > measured_count)
         else wanted
     )
@@ -258,7 +269,7 @@ def _replicas_for_metric(
     if load is None or not (goal := per_pod * replicas if per_pod else total):
         return None
     ratio = Fraction(load, goal)
-    if _is_within_tolerance(ratio):
+    if _is_within_tolerance(state.scaler, ratio, rounding):
         return int(replicas)
     if per_pod:
         return ceil(Fraction(load, per_pod))

@@ -17,7 +17,7 @@ from wavetank.invariants.kube.networking.endpoint_contents import (
 )
 from wavetank.invariants.kube.networking.endpoint_slices import find_membership_errors
 from wavetank.invariants.kube.oracle.endpoints import (
-    backend_pods,
+    cached_backend_pods,
     has_managed_endpoints,
     has_only_placeholder_slice,
     is_slice_of_service,
@@ -84,7 +84,7 @@ def _wrongly_dropped_pods(
     for other in view.list(EndpointSlice, namespace):
         if other is not old and is_slice_of_service(other, service):
             dropped -= {(e.pod, *e.addresses) for e in other.endpoints}
-    for pod in backend_pods(service, view.list(Pod, namespace)):
+    for pod in cached_backend_pods(service, view):
         is_dropped = (pod.metadata.name, pod.status.pod_ip) in dropped
         if is_dropped and resolved_ports(service, pod) == slice_ports(old):
             yield pod.metadata.name
@@ -127,7 +127,7 @@ def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Ite
                 yield f"{seen.sentence()}, which removes the only endpoint of pod {name}"
     if not isinstance(written, EndpointSlice):
         return
-    pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
+    pods = cached_backend_pods(service, view)
     errors = (
         *find_slice_content_errors(service, written, pods),
         *_find_topology_errors(view, service, written),
@@ -165,7 +165,7 @@ def endpointslice_sync_skips_no_needed_write(
         return
     namespace = service.metadata.namespace
     slices = [s for s in view.list(EndpointSlice, namespace) if is_slice_of_service(s, service)]
-    pods = backend_pods(service, view.list(Pod, namespace))
+    pods = cached_backend_pods(service, view)
     errors = list(find_membership_errors(service, slices, pods))
     for each in slices:
         # Anomaly J21: a recreated Service without endpoints keeps its predecessor's placeholder.

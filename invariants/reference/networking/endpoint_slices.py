@@ -13,6 +13,7 @@ from wavetank.invariants.kube.networking.endpoint_slices import count_endpoints
 from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
+    cached_backend_pods,
     endpoint_conditions,
     has_managed_endpoints,
     is_slice_of_service,
@@ -66,7 +67,7 @@ def endpointslice_endpoints_match_cached_pods(
             f"{seen.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
             "name"
         )
-    pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
+    pods = cached_backend_pods(service, seen.view)
     expected: dict[tuple[str, str], EndpointConditions] = {
         (pod.metadata.uid, pod.status.pod_ip): endpoint_conditions(service, pod) for pod in pods
     }

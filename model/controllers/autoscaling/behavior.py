@@ -11,7 +11,9 @@ from __future__ import annotations
 from math import ceil
 from typing import Any
 
+from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.untyped_fields import set_hpa_behavior_defaults
+from wavetank.model.controllers.autoscaling.replicas import TOLERANCE
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
@@ -39,6 +41,15 @@ def _scaling_rules(behavior: Any) -> tuple[Any, Any]:
     """Return the ``scaleUp`` and ``scaleDown`` rules as JSON, with the API server's defaults."""
     defaulted = set_hpa_behavior_defaults(behavior or FrozenMap())
     return defaulted["scaleUp"], defaulted["scaleDown"]
+
+
+def scaling_tolerances(behavior: Any) -> tuple[float, float]:
+    """Return the tolerances for scaling down and up (``tolerancesForHpa``, on since 1.35)."""
+    up, down = (
+        TOLERANCE if own is None else parse_quantity(str(own), 10**9) / 10**9
+        for own in (rules.get("tolerance") for rules in _scaling_rules(behavior))
+    )
+    return down, up
 
 
 def _stabilization_window(rules: Any) -> int:

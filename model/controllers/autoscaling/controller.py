@@ -36,6 +36,7 @@ from wavetank.model.controllers.autoscaling.behavior import (
     RecommendationHistory,
     apply_scaling_limits,
     record_recommendation,
+    scaling_tolerances,
     stabilize_recommendation,
 )
 from wavetank.model.controllers.autoscaling.metrics import (
@@ -189,7 +190,8 @@ def _compute_desired_replicas(
     if pods and not as_of_1_20 and _has_shared_target(view, hpa):
         message = "its pods are controlled by multiple HPAs"
         return None, conditions | {ACTIVE: ("False", "AmbiguousSelector", message)}, (), history
-    measured = ReplicaCalculatorInput(pods, current, {}, "", now, as_of_1_20)
+    tolerances = scaling_tolerances(spec.behavior)
+    measured = ReplicaCalculatorInput(pods, current, {}, "", now, as_of_1_20, tolerances)
     results = [
         _evaluate_metric(hpa, target, metric, measured) for metric in spec.metrics or (None,)
     ]
@@ -241,7 +243,8 @@ def _evaluate_metric(
     reason = f"FailedGet{type}Metric"
     resource, metric_target = string_field(source, "name"), nested_object(source, "target")
     name, pods = resource or string_field(nested_object(source, "metric"), "name"), inputs.pods
-    inputs = evolve(inputs, usage=usage_by_pod(target, pods, name), resource=resource)
+    container = string_field(source, "container")
+    inputs = evolve(inputs, usage=usage_by_pod(target, pods, name, container), resource=resource)
     proposal: ReplicaProposal | str
     if type in ("Object", "External"):
         described = hpa if type == "External" else _described_object(target, source)
@@ -252,7 +255,7 @@ def _evaluate_metric(
         )
         proposal = _object_metric_proposal(inputs, target, amount, metric_target)
     elif metric_target.get("averageUtilization") is not None:
-        requests = resource_requests_by_pod(pods, name, string_field(source, "container"))
+        requests = resource_requests_by_pod(pods, name, container)
         proposal = f"missing request for {name}"
         if requests is not None:
             proposal = replicas_for_utilization(

@@ -3,7 +3,7 @@
 Stands in for metrics.k8s.io, custom.metrics.k8s.io and external.metrics.k8s.io.
 
 - On a workload, ``load.wavetank.dev/cpu: "1200m"`` is the total load, shared evenly by its ready
-  pods.
+  pods. A pod's share of ``cpu`` or ``memory`` ends at its limit, which the kernel enforces.
 - On a pod, ``usage.wavetank.dev/cpu`` is that pod's own usage.
 - On the autoscaler, a load is an external metric; on any other object, an object metric.
 
@@ -12,10 +12,10 @@ A pod has no metric if it is not running yet or nothing is declared. Amounts are
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from wavetank.model.api.meta import KubeObject, is_deleting
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 
 LOAD_ANNOTATION_PREFIX = "load.wavetank.dev/"
@@ -36,8 +36,13 @@ def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | N
         return None
 
 
-def usage_by_pod(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[str, int]:
-    """Return each pod's usage of a metric, by pod name. Pods without a value are omitted."""
+def usage_by_pod(
+    target: KubeObject, pods: Sequence[Pod], metric: str, container: str = ""
+) -> Mapping[str, int]:
+    """Return each pod's usage of a metric, by pod name. Pods without a value are omitted.
+
+    The load falls on the ``container`` of that name, or with "" on all.
+    """
     load = annotated_metric_value(target, LOAD_ANNOTATION_PREFIX, metric)
     serving = {pod.metadata.name for pod in pods if pod.status.ready and not is_deleting(pod)}
     usage: dict[str, int] = {}
@@ -50,8 +55,25 @@ def usage_by_pod(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mappin
             usage[name] = pod_usage
         elif load is not None and pod.status.phase == "Running":
             # An even share of the load, rounded up.
-            usage[name] = -(-load // len(serving)) if name in serving else 0
+            share = -(-load // len(serving)) if name in serving else 0
+            usage[name] = min((share, *_usage_limits(pod, metric, container)))
     return usage
+
+
+def _usage_limits(pod: Pod, resource: str, container: str) -> Iterator[int]:
+    """Yield the pod-level limit, and the sum of the containers' limits if each has one."""
+    unit = 1 if resource == "cpu" else 1000
+    limits = [each.resources.limits.get(resource) for each in _measured(pod, container)]
+    if limits and all(limits):
+        yield unit * sum(filter(None, limits))
+    if pod.spec.resources and (limit := pod.spec.resources.limits.get(resource)):
+        yield unit * limit
+
+
+def _measured(pod: Pod, name: str) -> list[Container]:
+    """Return the container or sidecar of that name, or with "" all of them."""
+    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
+    return [each for each in (*pod.spec.containers, *sidecars) if name in ("", each.name)]
 
 
 def resource_requests_by_pod(
@@ -66,10 +88,7 @@ def resource_requests_by_pod(
     unit = 1 if resource == "cpu" else 1000
     totals = {}
     for pod in pods:
-        sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
-        requests = [
-            e.requests for e in (*pod.spec.containers, *sidecars) if container in ("", e.name)
-        ]
+        requests = [each.requests for each in _measured(pod, container)]
         if not container and pod.spec.resources and resource in pod.spec.resources.requests:
             requests = [pod.spec.resources.requests]
         if not all(resource in each for each in requests):

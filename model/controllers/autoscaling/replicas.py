@@ -17,7 +17,7 @@ from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 TOLERANCE = 0.1
-"""Largest relative deviation of usage from the target that does not trigger scaling."""
+"""Largest relative deviation of usage from the target that does not scale, by default."""
 
 CPU_INITIALIZATION_PERIOD = 300
 """Seconds after a pod starts during which its CPU usage counts only while it is ready."""
@@ -57,6 +57,7 @@ class ReplicaCalculatorInput:
     - ``as_of_1_20``: use the Kubernetes 1.20 behavior. An average-value target can then scale up
       although usage is low (kubernetes/kubernetes#102910), and a pod without a metric is assumed to
       use 100% of its request even if the target is higher.
+    - ``tolerances``: those for scaling down and for scaling up.
     """
 
     pods: Sequence[Pod]
@@ -65,6 +66,7 @@ class ReplicaCalculatorInput:
     resource: str
     now: Moment
     as_of_1_20: bool
+    tolerances: tuple[float, float] = (TOLERANCE, TOLERANCE)
 
 
 def _group_pods(inputs: ReplicaCalculatorInput) -> tuple[dict[str, int], list[str], list[str]]:
@@ -169,7 +171,8 @@ def _is_within_tolerance(measured: ReplicaCalculatorInput, ratio: float) -> bool
     """Return whether the usage ratio is within the tolerance. In 1.20, exactly 1.1 is not."""
     if measured.as_of_1_20:
         return abs(1.0 - ratio) <= TOLERANCE
-    return 1.0 - TOLERANCE <= ratio <= 1.0 + TOLERANCE
+    down, up = measured.tolerances
+    return 1.0 - down <= ratio <= 1.0 + up
 
 
 def replicas_for_object_metric(

@@ -4,7 +4,7 @@ A workload runs alone with its Services, without faults, and endpoint changes re
 After each step, ``failing_requests`` finds a request that fails, and a client then sends it.
 Workloads whose pods start and stop in the same way are simulated once. Requests that would fail
 regardless of probes and hooks are not reported here: that is an outage, which the routine
-operations find.
+operations find. A load balancer's health checks are not simulated, but compared with the hooks.
 """
 
 from __future__ import annotations
@@ -58,6 +58,11 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.services.load_balancer import (
+    MAX_HEALTH_CHECK_SECONDS,
+    MIN_HEALTH_CHECK_SECONDS,
+    checks_local_endpoints,
+)
 from wavetank.model.services.outcome import ANSWERED, Requested
 
 ROLLOUT_DROPS_REQUESTS = FindingType(
@@ -81,6 +86,10 @@ A preStop hook that runs a command is assumed to wait long enough.
 
 PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 """A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
+
+HEALTH_CHECK_LAG = DEFAULT_ENDPOINT_LAG + MAX_HEALTH_CHECK_SECONDS
+HEALTH_CHECK_SLEEP, HEALTH_CHECK_GRACE = HEALTH_CHECK_LAG + 3, HEALTH_CHECK_LAG + 28
+"""A preStop sleep that outlasts a load balancer's health checks, and a grace period for it."""
 
 TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 """A probe for whether a container listens.
@@ -106,10 +115,43 @@ def check_rollout_traffic(
             and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
-            groups.setdefault(_lifecycle_signature(workload), []).append((workload, proxied))
+            signature = _lifecycle_signature(workload), _exits_before_health_checks(workload, proxied)
+            groups.setdefault(signature, []).append((workload, proxied))
     for group in groups.values():
-        if runs := _find_failing_runs(config, *group[0]):
-            yield _report_failed_requests(runs, [workload for workload, _ in group], group[0][1][0])
+        workloads, (first, services) = [workload for workload, _ in group], group[0]
+        is_too_fast = _exits_before_health_checks(first, services)
+        if runs := _find_failing_runs(config, first, services):
+            yield _report_failed_requests(runs, workloads, services[0], is_too_fast)
+        elif is_too_fast:
+            yield _report_health_checks(workloads, next(filter(checks_local_endpoints, services)))
+
+
+def _exits_before_health_checks(workload: Workload, services: Sequence[Service]) -> bool:
+    """Return whether a load balancer may still send to a node whose last pod has exited."""
+    if not any(map(checks_local_endpoints, services)):
+        return False
+    spec, waits = workload.spec, Behaviour(hook_takes=HEALTH_CHECK_SLEEP)
+    if workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge not in (0, "0%"):
+        return False  # every node keeps a ready pod
+    hook = max(hook_seconds(each, PRE_STOP, waits) for each in spec.containers)
+    return min(hook, spec.termination_grace_period_seconds) <= HEALTH_CHECK_LAG
+
+
+def _report_health_checks(workloads: Sequence[Workload], service: Service) -> ManifestFinding:
+    explanation = (
+        f"{workloads[0].title}: during a rollout, some requests to Service {service.metadata.name} "
+        "may fail although other pods could serve them: the last pod on a node exits before the "
+        "load balancer has dropped that node"
+    )
+    return ManifestFinding(
+        ROLLOUT_DROPS_REQUESTS,
+        (explanation, *describe_similar_objects([each.title for each in workloads[1:]])),
+        HEALTH_CHECK_SUGGESTION,
+        Severity.WARNING,
+        about=kind_and_key_of(service),
+        triggers=[refine_trigger("early exit", "shutdown")],
+        mentions=(workloads[0].kind_and_key,),
+    )
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
@@ -227,19 +269,24 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 
 def _report_failed_requests(
-    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service
+    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service, is_balanced: bool
 ) -> ManifestFinding:
-    """Turn the failing runs into a finding about these workloads, with the first one's trace."""
+    """Turn the failing runs into a finding about these workloads, with the first one's trace.
+
+    ``is_balanced`` if the pods also exit before a load balancer has dropped their node.
+    """
     run = runs[0]
     trace = build_trace(run, None, "ordinary day", None)
     is_ready_too_early, needs_probe = _is_ready_too_early(run), any(map(_is_ready_too_early, runs))
     why, suggestion = EARLY_READINESS_EXPLANATION if is_ready_too_early else EARLY_EXIT_EXPLANATION
     hooks = (each.rest.get("lifecycle") or () for each in workloads[0].spec.containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
-    if not is_ready_too_early and _has_short_sleep(workloads[0].spec):
-        suggestion = SHORT_SLEEP_SUGGESTION
-    if is_ready_too_early and needs_sleep:
-        suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
+    sleep = HEALTH_CHECK_SUGGESTION if is_balanced else EARLY_EXIT_EXPLANATION[1]
+    if not is_ready_too_early:
+        is_short = _has_short_sleep(workloads[0].spec) and not is_balanced
+        suggestion = SHORT_SLEEP_SUGGESTION if is_short else sleep
+    elif needs_sleep or is_balanced:
+        suggestion += f"; also {sleep}"
     if needs_probe and not is_ready_too_early:
         suggestion += f"; also {EARLY_READINESS_EXPLANATION[1]}"
     phase = "startup" if is_ready_too_early else "shutdown"
@@ -258,7 +305,7 @@ def _report_failed_requests(
         about=kind_and_key_of(service),
         triggers=triggers,
         mentions=(workloads[0].kind_and_key,),
-        remedies=(Remedy.PRE_STOP,) * needs_sleep,
+        remedies=(Remedy.PRE_STOP,) * (needs_sleep and not is_balanced),
         shown=trace,
         happened=summarize_run(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_ready_too_early else (),
@@ -274,6 +321,12 @@ def _has_short_sleep(spec: PodSpec) -> bool:
 SHORT_SLEEP_SUGGESTION = (
     "lengthen the preStop sleep to 10 seconds; an endpoint change is assumed to take "
     f"{DEFAULT_ENDPOINT_LAG} seconds to reach kube-proxy"
+)
+
+HEALTH_CHECK_SUGGESTION = (
+    f"give each container a preStop sleep of {HEALTH_CHECK_SLEEP} seconds, and set "
+    f"terminationGracePeriodSeconds: {HEALTH_CHECK_GRACE}; with externalTrafficPolicy Local, a cloud "
+    f"load balancer takes {MIN_HEALTH_CHECK_SECONDS} to {MAX_HEALTH_CHECK_SECONDS} seconds to drop a node"
 )
 
 EARLY_EXIT_EXPLANATION = (
