@@ -37,7 +37,9 @@ def health_check_delays(plane: ControlPlane) -> Iterator[int]:
     for key, healthy in _healthy_nodes(plane).items():
         for node, when in plane.health_checks.get(key, FrozenMap()).items():
             if node not in healthy:
-                yield from (when + lag - plane.clock for lag in plane.config.load_balancer_lag or ())
+                yield from (
+                    when + lag - plane.clock for lag in plane.config.load_balancer_lag or ()
+                )
 
 
 def _healthy_nodes(plane: ControlPlane) -> dict[ObjectKey, list[NodeName]]:

@@ -109,7 +109,9 @@ def drain(view: View, key: DrainKey) -> Reconciling:
     if remaining:
         return Reconciled(DRAIN_RETRY_SECONDS, f"pods remaining: {len(remaining)}")
     yield Remember(listed.discard(key.node))
-    left = ", ".join(key_of(each) for each in on_node if key.flags is not None and is_drainable(each))
+    left = ", ".join(
+        key_of(each) for each in on_node if key.flags is not None and is_drainable(each)
+    )
     return Reconciled(note=f"the drain ends, and leaves {left}" if left else "the node is drained")
 
 

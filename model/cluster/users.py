@@ -22,8 +22,8 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.initial_state import add_node
 from wavetank.model.cluster.kubectl import (
-    WORKLOAD_KINDS,
     DRAIN_FLAGS,
+    WORKLOAD_KINDS,
     DrainKey,
     apply,
     cordon,
@@ -170,8 +170,12 @@ class Drain(OfNode):
     flags: tuple[str, ...] | None = None
 
     def sentence(self) -> str:
-        missing = [each for each in DRAIN_FLAGS if self.flags is not None and each not in self.flags]
-        return f"a user drains node {self.node}" + f" without {' or '.join(missing)}" * bool(missing)
+        missing = [
+            each for each in DRAIN_FLAGS if self.flags is not None and each not in self.flags
+        ]
+        return f"a user drains node {self.node}" + f" without {' or '.join(missing)}" * bool(
+            missing
+        )
 
 
 @frozen

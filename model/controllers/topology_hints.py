@@ -113,7 +113,10 @@ def _moves_between_zones(present: Counter[Any], desired: dict[str, float]) -> di
     surplus = {zone: present[zone] - share for zone, share in desired.items()}
     moves: dict[str, list[str]] = {}
     while True:
-        giver, receiver = max(surplus, key=surplus.__getitem__), min(surplus, key=surplus.__getitem__)
+        giver, receiver = (
+            max(surplus, key=surplus.__getitem__),
+            min(surplus, key=surplus.__getitem__),
+        )
         amounts = surplus[giver], -surplus[receiver]
         if max(amounts) < 1 or min(amounts) < 0.5:
             return moves

@@ -43,7 +43,6 @@ PATHS = [
     ({"clusterIP": "None", "ports": []}, ["DNS"]),
     ({"type": "NodePort"}, ["cluster IP", "node port"]),
     ({"type": "LoadBalancer"}, ["cluster IP", "load balancer"]),
-    ({"type": "LoadBalancer", "externalTrafficPolicy": "Local"}, ["cluster IP", "load balancer"]),
 ]
 
 

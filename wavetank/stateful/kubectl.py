@@ -27,8 +27,12 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
-from wavetank.model.cluster.kubectl import parse_workload_name
-from wavetank.model.cluster.kubectl import DELETE_EMPTYDIR_DATA, FORCE, pods_refused_by_drain
+from wavetank.model.cluster.kubectl import (
+    DELETE_EMPTYDIR_DATA,
+    FORCE,
+    parse_workload_name,
+    pods_refused_by_drain,
+)
 from wavetank.model.cluster.node_copies import clone_node, unused_copy_name, with_label_changes
 from wavetank.model.cluster.node_pool import (
     BOOT_SECONDS,

@@ -115,7 +115,10 @@ def check_rollout_traffic(
             and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
-            signature = _lifecycle_signature(workload), _exits_before_health_checks(workload, proxied)
+            signature = (
+                _lifecycle_signature(workload),
+                _exits_before_health_checks(workload, proxied),
+            )
             groups.setdefault(signature, []).append((workload, proxied))
     for group in groups.values():
         workloads, (first, services) = [workload for workload, _ in group], group[0]
@@ -131,7 +134,10 @@ def _exits_before_health_checks(workload: Workload, services: Sequence[Service])
     if not any(map(checks_local_endpoints, services)):
         return False
     spec, waits = workload.spec, Behaviour(hook_takes=HEALTH_CHECK_SLEEP)
-    if workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge not in (0, "0%"):
+    if workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge not in (
+        0,
+        "0%",
+    ):
         return False  # every node keeps a ready pod
     hook = max(hook_seconds(each, PRE_STOP, waits) for each in spec.containers)
     return min(hook, spec.termination_grace_period_seconds) <= HEALTH_CHECK_LAG

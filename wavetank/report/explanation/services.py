@@ -205,7 +205,9 @@ def _explain_stale_route(history: History, pod: Pod, entry: str, checks: int) ->
     late = f", and endpoint changes take {endpoint_lag} s to arrive" if endpoint_lag else ""
     if checks:
         router = "the load balancer"
-        late += f"; with externalTrafficPolicy Local, its health checks take {checks} s to drop a node"
+        late += (
+            f"; with externalTrafficPolicy Local, its health checks take {checks} s to drop a node"
+        )
     text = f"stopped while {router} still routed to it: {why}{late}"
     yield pod_cause(CauseKind.STALE_ROUTE, before, pod, text, field)
 
