@@ -6,8 +6,8 @@ there is nothing to change.
 
 A drain is a key in kubectl's queue: it cordons the node, lists its pods, evicts them, and retries
 until they are gone or the node is uncordoned. Pods that arrive on the node later are not evicted,
-and DaemonSet pods are skipped, as with ``--ignore-daemonsets``. Models kubectl/pkg/drain (filters.go
-and ``evictPods``).
+and DaemonSet pods are skipped, as with ``--ignore-daemonsets``. Models the filters and
+``evictPods`` of kubectl/pkg/drain.
 """
 
 from __future__ import annotations

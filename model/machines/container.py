@@ -54,6 +54,7 @@ class ContainerRun:
       :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
     - ``signalled_at``: when this run gets SIGTERM; None until the kubelet begins to stop it.
+    - ``hook_config``: the data of its ConfigMaps at its start, if a hook's duration depends on it.
     """
 
     name: str
@@ -76,6 +77,7 @@ class ContainerRun:
     ended_for: str = ""
     answered_in: tuple[tuple[Moment, int], ...] = ()
     signalled_at: Moment | None = field(default=None, metadata={"digest": False})
+    hook_config: FrozenMap[str, FrozenMap[str, str]] = FrozenMap()
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:

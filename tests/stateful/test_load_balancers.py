@@ -106,7 +106,7 @@ def draining(tmp_path, documents):
         start_converged = True
         faults = {}
         user_operations = ["drain"]
-        max_user_operations = 1
+        max_user_operations, max_disturbances, fix_seconds = 1, 1, 3600
         vary = ("durations",)
         durations = {"startup": 0, "shutdown": 0}
         no_request_fails = requests_succeed("web")
@@ -115,7 +115,8 @@ def draining(tmp_path, documents):
 
 
 @pytest.mark.slow
-def test_a_machine_names_the_delay_and_outlasts_it(tmp_path):
+def test_a_machine_names_the_delay_and_outlasts_it(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     trace = counterexample(draining(tmp_path, balanced(10, grace=30)))
     text = "\n".join(line for each in trace.explanation for line in each.lines)
     print(text)

@@ -38,6 +38,7 @@ from wavetank.invariants.statements import (
     reasons_in,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import config_maps_of
 from wavetank.manifests.inventory.placeholders import next_rollout_image
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -56,7 +57,7 @@ from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,
@@ -81,7 +82,7 @@ WARM_UP_ROUNDS = 8
 DEFAULT_CONTAINER_BEHAVIOUR = Behaviour(opens_after=3, hook_takes=10)
 """The assumed container: it listens after a few seconds and exits immediately on termination.
 
-A preStop hook that runs a command is assumed to wait long enough.
+A preStop hook that cannot be read, and has no certain sleep, is assumed to wait long enough.
 """
 
 PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
@@ -106,7 +107,7 @@ def check_rollout_traffic(
     Headless Services are skipped, since their clients choose a pod without kube-proxy. So are the
     Services in ``down``, by kind and key, which are already known to have an outage.
     """
-    groups: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
+    groups: dict[tuple[Hashable, bool], list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         serving = services_of(manifests, workload)
         proxied = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
@@ -115,32 +116,29 @@ def check_rollout_traffic(
             and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
-            signature = (
-                _lifecycle_signature(workload),
-                _exits_before_health_checks(workload, proxied),
-            )
-            groups.setdefault(signature, []).append((workload, proxied))
-    for group in groups.values():
-        workloads, (first, services) = [workload for workload, _ in group], group[0]
-        is_too_fast = _exits_before_health_checks(first, services)
-        if runs := _find_failing_runs(config, first, services):
-            yield _report_failed_requests(runs, workloads, services[0], is_too_fast)
-        elif is_too_fast:
-            yield _report_health_checks(workloads, next(filter(checks_local_endpoints, services)))
+            is_balanced = _exits_before_health_checks(manifests, workload, proxied)
+            signature = _lifecycle_signature(workload), _hook_times(manifests, workload)
+            groups.setdefault((signature, is_balanced), []).append((workload, proxied))
+    for (_, is_balanced), group in groups.items():
+        (first, serving), workloads = group[0], [each for each, _ in group]
+        if runs := _find_failing_runs(config, first, (*_hook_config(manifests, first), *serving)):
+            hook = max(_hook_times(manifests, first))
+            yield _report_failed_requests(runs, workloads, serving[0], hook, is_balanced)
+        elif is_balanced:
+            yield _report_health_checks(workloads, next(filter(checks_local_endpoints, serving)))
 
 
-def _exits_before_health_checks(workload: Workload, services: Sequence[Service]) -> bool:
+def _exits_before_health_checks(
+    manifests: Manifests, workload: Workload, services: Sequence[Service]
+) -> bool:
     """Return whether a load balancer may still send to a node whose last pod has exited."""
     if not any(map(checks_local_endpoints, services)):
         return False
-    spec, waits = workload.spec, Behaviour(hook_takes=HEALTH_CHECK_SLEEP)
-    if workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge not in (
-        0,
-        "0%",
-    ):
+    surge = workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge
+    if surge not in (0, "0%"):
         return False  # every node keeps a ready pod
-    hook = max(hook_seconds(each, PRE_STOP, waits) for each in spec.containers)
-    return min(hook, spec.termination_grace_period_seconds) <= HEALTH_CHECK_LAG
+    hook = max(_hook_times(manifests, workload, Behaviour(hook_takes=HEALTH_CHECK_SLEEP)))
+    return min(hook, workload.spec.termination_grace_period_seconds) <= HEALTH_CHECK_LAG
 
 
 def _report_health_checks(workloads: Sequence[Workload], service: Service) -> ManifestFinding:
@@ -160,6 +158,24 @@ def _report_health_checks(workloads: Sequence[Workload], service: Service) -> Ma
     )
 
 
+def _hook_times(
+    manifests: Manifests, workload: Workload, behaviour: Behaviour = DEFAULT_CONTAINER_BEHAVIOUR
+) -> frozenset[int]:
+    """Return the durations of the workload's preStop hooks, with 0 for a container without one."""
+    config_maps = config_maps_of(manifests, workload.namespace)
+    return frozenset(
+        hook_seconds(each, PRE_STOP, behaviour, config_maps) for each in workload.spec.containers
+    )
+
+
+def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
+    """Return the ConfigMaps of the workload's namespace if its hooks depend on any."""
+    config_maps = config_maps_of(manifests, workload.namespace)
+    if not any(config_for_hooks(each, config_maps) for each in workload.spec.containers):
+        return []
+    return [c for c in manifests.of_kind("ConfigMap") if c.metadata.namespace == workload.namespace]
+
+
 def _lifecycle_signature(workload: Workload) -> Hashable:
     """Return how the workload's pods become ready and stop, and how they are replaced."""
     spec = workload.template_of.spec
@@ -173,7 +189,7 @@ def _lifecycle_signature(workload: Workload) -> Hashable:
 
 
 def _find_failing_runs(
-    full_config: KubeConfig, workload: Workload, serving: Sequence[Service]
+    full_config: KubeConfig, workload: Workload, others: Sequence[Any]
 ) -> list[Run[Any]]:
     """Return a run with a failed request, or [].
 
@@ -183,7 +199,7 @@ def _find_failing_runs(
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
-        build_small_cluster_config(full_config, (*serving, owner)),
+        build_small_cluster_config(full_config, (*others, owner)),
         warm_up=WARM_UP_ROUNDS,
         max_user_operations=1,
         endpoint_lag=DEFAULT_ENDPOINT_LAG,
@@ -275,7 +291,11 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 
 def _report_failed_requests(
-    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service, is_balanced: bool
+    runs: Sequence[Run[Any]],
+    workloads: Sequence[Workload],
+    service: Service,
+    hook: int,
+    is_balanced: bool,
 ) -> ManifestFinding:
     """Turn the failing runs into a finding about these workloads, with the first one's trace.
 
@@ -285,14 +305,18 @@ def _report_failed_requests(
     trace = build_trace(run, None, "ordinary day", None)
     is_ready_too_early, needs_probe = _is_ready_too_early(run), any(map(_is_ready_too_early, runs))
     why, suggestion = EARLY_READINESS_EXPLANATION if is_ready_too_early else EARLY_EXIT_EXPLANATION
-    hooks = (each.rest.get("lifecycle") or () for each in workloads[0].spec.containers)
+    containers = workloads[0].spec.containers
+    hooks = (each.rest.get("lifecycle") or () for each in containers)
     needs_sleep = not is_ready_too_early or not any("preStop" in each for each in hooks)
+    if not is_ready_too_early and 0 < hook <= DEFAULT_ENDPOINT_LAG:
+        suggestion = SHORT_SLEEP_SUGGESTION
+    elif not is_ready_too_early and all(hook_command(each, PRE_STOP) for each in containers):
+        why += ", because its preStop command does not wait" * (not hook)
     sleep = HEALTH_CHECK_SUGGESTION if is_balanced else EARLY_EXIT_EXPLANATION[1]
-    if not is_ready_too_early:
-        is_short = _has_short_sleep(workloads[0].spec) and not is_balanced
-        suggestion = SHORT_SLEEP_SUGGESTION if is_short else sleep
-    elif needs_sleep or is_balanced:
+    if is_ready_too_early and (needs_sleep or is_balanced):
         suggestion += f"; also {sleep}"
+    elif is_balanced:
+        suggestion = sleep
     if needs_probe and not is_ready_too_early:
         suggestion += f"; also {EARLY_READINESS_EXPLANATION[1]}"
     phase = "startup" if is_ready_too_early else "shutdown"
@@ -318,12 +342,6 @@ def _report_failed_requests(
     )
 
 
-def _has_short_sleep(spec: PodSpec) -> bool:
-    """Return whether the preStop hooks sleep, but end before the endpoint is removed."""
-    sleeps = (hook_seconds(each, PRE_STOP, DEFAULT_CONTAINER_BEHAVIOUR) for each in spec.containers)
-    return 0 < max(sleeps) <= DEFAULT_ENDPOINT_LAG
-
-
 SHORT_SLEEP_SUGGESTION = (
     "lengthen the preStop sleep to 10 seconds; an endpoint change is assumed to take "
     f"{DEFAULT_ENDPOINT_LAG} seconds to reach kube-proxy"
@@ -331,8 +349,9 @@ SHORT_SLEEP_SUGGESTION = (
 
 HEALTH_CHECK_SUGGESTION = (
     f"give each container a preStop sleep of {HEALTH_CHECK_SLEEP} seconds, and set "
-    f"terminationGracePeriodSeconds: {HEALTH_CHECK_GRACE}; with externalTrafficPolicy Local, a cloud "
-    f"load balancer takes {MIN_HEALTH_CHECK_SECONDS} to {MAX_HEALTH_CHECK_SECONDS} seconds to drop a node"
+    f"terminationGracePeriodSeconds: {HEALTH_CHECK_GRACE}; with externalTrafficPolicy Local, a "
+    f"cloud load balancer takes {MIN_HEALTH_CHECK_SECONDS} to {MAX_HEALTH_CHECK_SECONDS} seconds "
+    "to drop a node"
 )
 
 EARLY_EXIT_EXPLANATION = (
