@@ -112,7 +112,7 @@ def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, i
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (35, 30, True), (35, 60, False)]
+    ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (30, 30, True), (35, 60, False)]
 )
 def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_found):
     documents = app(sleep=sleep, type="LoadBalancer", externalTrafficPolicy="Local")

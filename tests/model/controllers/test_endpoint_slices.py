@@ -13,6 +13,7 @@ from wavetank.model.api.pod import (
 )
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort, ServiceSpec
 from wavetank.model.apiserver.requests import Create, Delete, Update
+from wavetank.model.cluster.config import example_node
 from wavetank.model.controllers.endpoint_slice_packing import SliceWritePlan, plan_slice_writes
 from wavetank.model.controllers.endpoint_slices import (
     ENDPOINT_SLICE_CONTROLLER,
@@ -107,7 +108,7 @@ def test_slices_of_an_earlier_service_of_the_same_name_are_deleted(driven) -> No
     made = empty_slice(WEB)
     owner = OwnerReference("Service", "web", "uid-earlier")
     meta = evolve(made.metadata, name="web-1", uid="uid-slice", owner_references=(owner,))
-    endpoints.sees(WEB, pod(1), evolve(made, metadata=meta))
+    endpoints.sees(example_node("n1", "a"), WEB, pod(1), evolve(made, metadata=meta))
     fresh, gone = endpoints.works()
     assert isinstance(fresh, Create) and len(fresh.obj.endpoints) == 1
     assert gone == Delete("EndpointSlice", "default/web-1", uid="uid-slice")
@@ -115,7 +116,7 @@ def test_slices_of_an_earlier_service_of_the_same_name_are_deleted(driven) -> No
 
 def test_terminating_pod_endpoint_is_marked_terminating(driven) -> None:
     endpoints = driven(ENDPOINT_SLICE_CONTROLLER)
-    endpoints.sees(WEB, pod(1))
+    endpoints.sees(example_node("n1", "a"), WEB, pod(1))
     (made,) = endpoints.works()
     assert isinstance(made, Create)
     endpoints.sees(evolve(made.obj, metadata=evolve(made.obj.metadata, name="web-1")))
