@@ -61,7 +61,7 @@ DrainPodsByNode: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
 
 @frozen
 class DrainKey:
-    """The work queue key of a drain of the ``node``. ``flags`` are as in the action ``Drain``."""
+    """The work queue key of a drain of the ``node``. ``flags``: those of a ``DrainOnce``, or None."""
 
     node: NodeName
     flags: tuple[str, ...] | None = None

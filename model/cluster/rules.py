@@ -19,7 +19,7 @@ from wavetank.model.cluster.rollout_restart import rollout_restart_rule
 from wavetank.model.cluster.servers import api_server_rules
 from wavetank.model.cluster.stalls import stall_rules
 from wavetank.model.cluster.suspension import suspension_rules
-from wavetank.model.cluster.users import user_rules
+from wavetank.model.cluster.users import drain_once_rule, user_rules
 from wavetank.model.cluster.zone_loss import zone_loss_rule
 from wavetank.model.interface import Row
 
@@ -44,4 +44,5 @@ def control_plane_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ..
         *node_pool_rules(cast),
         zone_loss_rule(cast),
         SET_BEHAVIOUR_RULE,
+        drain_once_rule(cast),
     )

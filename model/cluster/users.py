@@ -161,21 +161,25 @@ class Uncordon(OfNode):
 
 @frozen
 class Drain(OfNode):
-    """A user drains a node, cordoning it and evicting its pods.
-
-    ``flags``: which of ``--force`` and ``--delete-emptydir-data`` one run of ``kubectl drain`` has.
-    With None it has both, and is repeated after any error, as node pools do.
-    """
-
-    flags: tuple[str, ...] | None = None
+    """A user drains a node, cordoning it and evicting its pods."""
 
     def sentence(self) -> str:
-        missing = [
-            each for each in DRAIN_FLAGS if self.flags is not None and each not in self.flags
-        ]
-        return f"a user drains node {self.node}" + f" without {' or '.join(missing)}" * bool(
-            missing
-        )
+        return f"a user drains node {self.node}"
+
+
+@frozen
+class DrainOnce(Drain):
+    """A user runs ``kubectl drain`` once, which gives up on a pod after an error.
+
+    ``flags``: which of ``--force`` and ``--delete-emptydir-data`` it has. A plain ``Drain`` has
+    both, and keeps trying as a node pool does.
+    """
+
+    flags: tuple[str, ...] = DRAIN_FLAGS
+
+    def sentence(self) -> str:
+        missing = " or ".join(each for each in DRAIN_FLAGS if each not in self.flags)
+        return f"a user drains node {self.node}{missing and f' without {missing}'}"
 
 
 @frozen
@@ -316,7 +320,7 @@ def is_draining(plane: ControlPlane, node: NodeName) -> bool:
 def _drain_operation(plane: ControlPlane, action: Drain) -> KubectlOperation | None:
     if is_draining(plane, action.node) or plane.object(Node.kind, action.node) is None:
         return None
-    key = DrainKey(action.node, action.flags)
+    key = DrainKey(action.node, action.flags if isinstance(action, DrainOnce) else None)
     return KubectlOperation(start_drain, (key,), key)
 
 
@@ -457,6 +461,17 @@ def _delete_pod_candidates(plane: ControlPlane) -> Iterable[Action] | None:
         return ()
     existing = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
     return (DeletePod(key, force) for key in existing for force in (False, True))
+
+
+def drain_once_rule(cast: ControllerRegistry) -> Rule[ControlPlane]:
+    """Return the rule of ``DrainOnce``, which happens only if the configuration names it."""
+    return user_operation_rule(
+        cast,
+        DrainOnce,
+        _drain_operation,
+        lambda plane: (plane.nodes, (DRAIN_FLAGS,)),
+        allowed=lambda plane: is_operation_named(plane, DrainOnce),
+    )
 
 
 def user_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:

@@ -29,6 +29,7 @@ from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl import (
     DELETE_EMPTYDIR_DATA,
+    DRAIN_FLAGS,
     FORCE,
     parse_workload_name,
     pods_refused_by_drain,
@@ -48,6 +49,7 @@ from wavetank.model.cluster.users import (
     DeleteObject,
     DeletePod,
     Drain,
+    DrainOnce,
     RollOut,
     Scale,
     Uncordon,
@@ -70,6 +72,7 @@ from wavetank.stateful.node_operations import (
     checked_quantity,
     checked_timeout,
     label_changes,
+    may_fail_to_evict,
     wait_for_operations,
 )
 
@@ -236,9 +239,10 @@ class Kubectl:
             self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
         name = self._node(node)
         flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
-        pods = (each for each in self._plane.objects("Pod") if each.spec.node_name == name)
-        is_refused = bool(pods_refused_by_drain(pods, flags))
-        return self._perform(Drain(name, flags)) and not is_refused
+        pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
+        if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
+            return self._perform(Drain(name))
+        return self._perform(DrainOnce(name, flags)) and not pods_refused_by_drain(pods, flags)
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -174,18 +174,24 @@ def _describe_outcome(
     return NodeOperationResult(reason, tuple(map(key_of, pods)), joined)
 
 
+def may_fail_to_evict(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
+    """Return whether an eviction can get an error that ends it: from two budgets, or a webhook."""
+    has_webhook = bool(plane.stored_objects("ValidatingWebhookConfiguration"))
+    return has_webhook or any(len(_budgets_of(plane, each)) > 1 for each in pods)
+
+
+def _budgets_of(plane: ControlPlane, pod: Pod) -> list[Any]:
+    budgets = plane.objects("PodDisruptionBudget", pod.metadata.namespace)
+    return [each for each in budgets if matches(each.spec.selector, pod.metadata.labels)]
+
+
 def _why_not_evicted(plane: ControlPlane, pod: Pod) -> str:
     if is_deleting(pod):
         finalizers = ", ".join(pod.metadata.finalizers)
         return "is still terminating" + (
             f", with the finalizers {finalizers}" if finalizers else ""
         )
-    budgets = [
-        each
-        for each in plane.objects("PodDisruptionBudget")
-        if each.metadata.namespace == pod.metadata.namespace
-        and matches(each.spec.selector, pod.metadata.labels)
-    ]
+    budgets = _budgets_of(plane, pod)
     if len(budgets) > 1:
         return f"has more than one PodDisruptionBudget ({', '.join(map(key_of, budgets))})"
     if not budgets:

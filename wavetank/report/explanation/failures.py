@@ -115,7 +115,9 @@ class Explanation:
 
     def lines(self) -> tuple[str, ...]:
         """Return at most five lines: the headline, the causes, and what triggered them."""
-        named = {e.trigger for e in self.causes if type(e.trigger) is _NAMED_TRIGGERS.get(e.kind)}
+        named = {
+            e.trigger for e in self.causes if isinstance(e.trigger, _NAMED_TRIGGERS.get(e.kind, ()))
+        }
         triggers = dict.fromkeys(
             each.trigger.sentence()
             for each in self.causes

@@ -94,7 +94,7 @@ def explain_failed_request(
         pod = _find_pod(history, lambda each: key_of(each) == request.pod)
         if service and request.path == LOAD_BALANCER and plane.config.load_balancer_lag:
             checks = plane.config.load_balancer_lag[1] * checks_local_endpoints(service)
-        if LATE_HEALTH_CHECKS in why:
+        if service and LATE_HEALTH_CHECKS in why:
             return tuple(_explain_late_health_checks(history, service, request, checks))
     else:
         why, is_denied = request.outcome.why, request.outcome.is_denied

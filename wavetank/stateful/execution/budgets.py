@@ -15,11 +15,15 @@ from wavetank.core.runs.run import Run
 from wavetank.core.variants.restrictions import MAINTENANCE_OPERATIONS, fault_budget_field
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.users import DrainOnce
 from wavetank.model.faults import Faults
 from wavetank.model.raft.group.config import RaftConfig
 
 _NESTED_MODEL_FIELDS = ("config", "kube", "raft", "plane", "etcd", "group")
 """The fields in which one model's state or configuration contains another's."""
+
+_NAMED_OPERATIONS = (*MAINTENANCE_OPERATIONS, DrainOnce.kind())
+"""The operations that a configuration allows only by naming them."""
 
 
 def _apply_to_nested(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any:
@@ -73,7 +77,7 @@ def allow_extra_operation(
         if not isinstance(value, KubeConfig):
             return {}
         permitted, extra = value.user_operations, value.extra_operations
-        if permitted is None and action in MAINTENANCE_OPERATIONS and action not in extra:
+        if permitted is None and action in _NAMED_OPERATIONS and action not in extra:
             extra = (*extra, action)
         return {
             **fields,
