@@ -61,7 +61,7 @@ DrainPodsByNode: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
 
 @frozen
 class DrainKey:
-    """The work queue key of a drain of the ``node``. ``flags``: those of a ``DrainOnce``, or None."""
+    """The work queue key of a drain of the ``node``, with the ``flags`` of a ``DrainOnce``."""
 
     node: NodeName
     flags: tuple[str, ...] | None = None
