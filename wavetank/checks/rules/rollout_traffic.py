@@ -4,7 +4,7 @@ A workload runs alone with its Services, without faults, and endpoint changes re
 After each step, ``failing_requests`` finds a request that fails, and a client then sends it.
 Workloads whose pods start and stop in the same way are simulated once. Requests that would fail
 regardless of probes and hooks are not reported here: that is an outage, which the routine
-operations find.
+operations find. A load balancer's health checks are not simulated, but compared with the hooks.
 """
 
 from __future__ import annotations
@@ -59,6 +59,11 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.services.load_balancer import (
+    MAX_HEALTH_CHECK_SECONDS,
+    MIN_HEALTH_CHECK_SECONDS,
+    checks_local_endpoints,
+)
 from wavetank.model.services.outcome import ANSWERED, Requested
 
 ROLLOUT_DROPS_REQUESTS = FindingType(
@@ -83,6 +88,10 @@ A preStop hook that cannot be read, and has no certain sleep, is assumed to wait
 PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 """A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
 
+HEALTH_CHECK_LAG = DEFAULT_ENDPOINT_LAG + MAX_HEALTH_CHECK_SECONDS
+HEALTH_CHECK_SLEEP, HEALTH_CHECK_GRACE = HEALTH_CHECK_LAG + 3, HEALTH_CHECK_LAG + 28
+"""A preStop sleep that outlasts a load balancer's health checks, and a grace period for it."""
+
 TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 """A probe for whether a container listens.
 
@@ -98,7 +107,7 @@ def check_rollout_traffic(
     Headless Services are skipped, since their clients choose a pod without kube-proxy. So are the
     Services in ``down``, by kind and key, which are already known to have an outage.
     """
-    groups: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
+    groups: dict[tuple[Hashable, bool], list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         serving = services_of(manifests, workload)
         proxied = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
@@ -107,21 +116,55 @@ def check_rollout_traffic(
             and proxied
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
+            is_balanced = _exits_before_health_checks(manifests, workload, proxied)
             signature = _lifecycle_signature(workload), _hook_times(manifests, workload)
-            groups.setdefault(signature, []).append((workload, proxied))
-    for group in groups.values():
-        first, serving = group[0]
+            groups.setdefault((signature, is_balanced), []).append((workload, proxied))
+    for (_, is_balanced), group in groups.items():
+        (first, serving), workloads = group[0], [each for each, _ in group]
         if runs := _find_failing_runs(config, first, (*_hook_config(manifests, first), *serving)):
-            workloads, hook = [each for each, _ in group], max(_hook_times(manifests, first))
-            yield _report_failed_requests(runs, workloads, serving[0], hook)
+            hook = max(_hook_times(manifests, first))
+            yield _report_failed_requests(runs, workloads, serving[0], hook, is_balanced)
+        elif is_balanced:
+            yield _report_health_checks(workloads, next(filter(checks_local_endpoints, serving)))
 
 
-def _hook_times(manifests: Manifests, workload: Workload) -> frozenset[int]:
+def _exits_before_health_checks(
+    manifests: Manifests, workload: Workload, services: Sequence[Service]
+) -> bool:
+    """Return whether a load balancer may still send to a node whose last pod has exited."""
+    if not any(map(checks_local_endpoints, services)):
+        return False
+    surge = workload.kind == "DaemonSet" and workload.template_of.spec.update_strategy.max_surge
+    if surge not in (0, "0%"):
+        return False  # every node keeps a ready pod
+    hook = max(_hook_times(manifests, workload, Behaviour(hook_takes=HEALTH_CHECK_SLEEP)))
+    return min(hook, workload.spec.termination_grace_period_seconds) <= HEALTH_CHECK_LAG
+
+
+def _report_health_checks(workloads: Sequence[Workload], service: Service) -> ManifestFinding:
+    explanation = (
+        f"{workloads[0].title}: during a rollout, some requests to Service {service.metadata.name} "
+        "may fail although other pods could serve them: the last pod on a node exits before the "
+        "load balancer has dropped that node"
+    )
+    return ManifestFinding(
+        ROLLOUT_DROPS_REQUESTS,
+        (explanation, *describe_similar_objects([each.title for each in workloads[1:]])),
+        HEALTH_CHECK_SUGGESTION,
+        Severity.WARNING,
+        about=kind_and_key_of(service),
+        triggers=[refine_trigger("early exit", "shutdown")],
+        mentions=(workloads[0].kind_and_key,),
+    )
+
+
+def _hook_times(
+    manifests: Manifests, workload: Workload, behaviour: Behaviour = DEFAULT_CONTAINER_BEHAVIOUR
+) -> frozenset[int]:
     """Return the durations of the workload's preStop hooks, with 0 for a container without one."""
     config_maps = config_maps_of(manifests, workload.namespace)
     return frozenset(
-        hook_seconds(each, PRE_STOP, DEFAULT_CONTAINER_BEHAVIOUR, config_maps)
-        for each in workload.spec.containers
+        hook_seconds(each, PRE_STOP, behaviour, config_maps) for each in workload.spec.containers
     )
 
 
@@ -248,9 +291,16 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 
 def _report_failed_requests(
-    runs: Sequence[Run[Any]], workloads: Sequence[Workload], service: Service, hook: int
+    runs: Sequence[Run[Any]],
+    workloads: Sequence[Workload],
+    service: Service,
+    hook: int,
+    is_balanced: bool,
 ) -> ManifestFinding:
-    """Turn the failing runs into a finding about these workloads, with the first one's trace."""
+    """Turn the failing runs into a finding about these workloads, with the first one's trace.
+
+    ``is_balanced`` if the pods also exit before a load balancer has dropped their node.
+    """
     run = runs[0]
     trace = build_trace(run, None, "ordinary day", None)
     is_ready_too_early, needs_probe = _is_ready_too_early(run), any(map(_is_ready_too_early, runs))
@@ -262,8 +312,11 @@ def _report_failed_requests(
         suggestion = SHORT_SLEEP_SUGGESTION
     elif not is_ready_too_early and all(hook_command(each, PRE_STOP) for each in containers):
         why += ", because its preStop command does not wait" * (not hook)
-    if is_ready_too_early and needs_sleep:
-        suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
+    sleep = HEALTH_CHECK_SUGGESTION if is_balanced else EARLY_EXIT_EXPLANATION[1]
+    if is_ready_too_early and (needs_sleep or is_balanced):
+        suggestion += f"; also {sleep}"
+    elif is_balanced:
+        suggestion = sleep
     if needs_probe and not is_ready_too_early:
         suggestion += f"; also {EARLY_READINESS_EXPLANATION[1]}"
     phase = "startup" if is_ready_too_early else "shutdown"
@@ -282,7 +335,7 @@ def _report_failed_requests(
         about=kind_and_key_of(service),
         triggers=triggers,
         mentions=(workloads[0].kind_and_key,),
-        remedies=(Remedy.PRE_STOP,) * needs_sleep,
+        remedies=(Remedy.PRE_STOP,) * (needs_sleep and not is_balanced),
         shown=trace,
         happened=summarize_run(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_ready_too_early else (),
@@ -292,6 +345,13 @@ def _report_failed_requests(
 SHORT_SLEEP_SUGGESTION = (
     "lengthen the preStop sleep to 10 seconds; an endpoint change is assumed to take "
     f"{DEFAULT_ENDPOINT_LAG} seconds to reach kube-proxy"
+)
+
+HEALTH_CHECK_SUGGESTION = (
+    f"give each container a preStop sleep of {HEALTH_CHECK_SLEEP} seconds, and set "
+    f"terminationGracePeriodSeconds: {HEALTH_CHECK_GRACE}; with externalTrafficPolicy Local, a "
+    f"cloud load balancer takes {MIN_HEALTH_CHECK_SECONDS} to {MAX_HEALTH_CHECK_SECONDS} seconds "
+    "to drop a node"
 )
 
 EARLY_EXIT_EXPLANATION = (

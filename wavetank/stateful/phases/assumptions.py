@@ -38,6 +38,7 @@ _TITLES = {
     "shutdown": "slow shutdown",
     "run": "long Jobs",
     "endpoints": "late endpoints",
+    "load_balancer": "a slow load balancer",
 }
 
 
