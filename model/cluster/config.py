@@ -208,6 +208,9 @@ class KubeConfig:
       ``--real`` and ``--tank-real`` can run such a cluster, and they set this field.
     - ``durations``: how long containers without a behaviour take, by ``namespace/workload`` or
       ``*``. Machines set this field from their ``durations`` option.
+    - ``precise_kubelet``: the kubelet follows upstream in the seconds around a probe and a stop
+      (``kubelet/probes.py``, ``termination.py`` and ``containers.py``). ``check`` sets this field,
+      and so does a machine or plain test in which anything takes time.
     - ``requests``: HTTP requests that users may send. The generated API sessions set this field.
     - ``endpoint_lag``: the seconds, up to 300, after which an endpoint change reaches kube-proxy,
       DNS and the Ingress controller (``endpoint_lag.py``). With a number, every node runs
@@ -278,6 +281,7 @@ class KubeConfig:
     endpoint_lag: int | None = field(default=None, validator=_validate_lag, kw_only=True)
     routes: tuple[CustomResource, ...] = field(default=(), kw_only=True, metadata={"digest": False})
     durations: FrozenMap[str, Durations] = field(default=FrozenMap(), kw_only=True)
+    precise_kubelet: bool = field(default=False, kw_only=True)
     bootstrap_until: int = field(default=0, kw_only=True)
     adopts_running: bool = field(default=False, kw_only=True)
     extra_operations: tuple[str, ...] = field(default=(), kw_only=True)

@@ -181,6 +181,7 @@ def add_node(plane: ControlPlane, cast: ControllerRegistry, node: Node) -> Contr
         config.bad_images,
         behaviours=present_behaviours(plane),
         durations=config.durations,
+        precise_kubelet=config.precise_kubelet,
         missing_images=config.missing_images,
         granted=config.granted,
         attaches=is_pvc_binding_enabled(config),

@@ -87,7 +87,8 @@ def _last_failed_probes(
     ):
         if probe is None:
             continue
-        at = end - 1 - (end - 1 - began) % (probe.period_seconds or Probe().period_seconds)
+        base = run.probe_timers.get(name.lower(), began)
+        at = end - 1 - (end - 1 - base) % (probe.period_seconds or Probe().period_seconds)
         if at >= max(start, began + probe.initial_delay_seconds):
             result = run if run.behaviour is None else evaluate_probes(container, run, at)
             if not result.ready and result.starting == stage:

@@ -75,6 +75,16 @@ def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int)
     return max(0, finished_at + _backoff_delay(known, finished_at) - now)
 
 
+def back_off_start(run: ContainerRun) -> Moment | None:
+    """Return the exit from which a container's backoff counts, or None if it has no backoff.
+
+    The sync that kills a container for a failed probe also restarts it, with a status from before
+    the kill. So ``doBackOff`` sees only the exit before, until a later sync tries again.
+    """
+    is_in_killing_sync = run.is_precise and run.stopped_for and run.state == "ended"
+    return run.exited_before if is_in_killing_sync else run.finished_at
+
+
 def next_back_off(known: BackOff | None, finished_at: int, now: int) -> BackOff:
     """Return the backoff state to record for a container that restarts now."""
     twice = 2 * _backoff_delay(known, finished_at)

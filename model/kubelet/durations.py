@@ -9,7 +9,7 @@ from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, EARLY_PHASE, Behaviour, Durations
 from wavetank.model.machines.container import (
     EXIT_CODES_ANNOTATION,
     NEVER_EXITS,
@@ -22,10 +22,27 @@ _SCHEDULED_TIME_SUFFIX = re.compile(r"-\d{1,10}$")
 """What a CronJob adds to its own name to name a Job."""
 
 
+LATER_START_SECONDS = 1
+"""How long a container's start takes if its pod's sandbox exists."""
+
+
+def durations_of_pod(machine: Machine, pod: Pod) -> Durations | None:
+    """Return the durations of a pod's workload, or None if there are none."""
+    keys = (*workload_keys(pod), ANY_WORKLOAD) if machine.durations else ()
+    return next((machine.durations[key] for key in keys if key in machine.durations), None)
+
+
+def creation_seconds(machine: Machine, pod: Pod, now: int, *, is_first: bool) -> int:
+    """Return how long the runtime takes to start a container, for the first with its sandbox."""
+    durations = durations_of_pod(machine, pod)
+    if durations is None or now < durations.startup_from:
+        return 0
+    return durations.creation if is_first else min(durations.creation, LATER_START_SECONDS)
+
+
 def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> Behaviour | None:
     """Return the behaviour of a container that has just started, or None if the drivers choose."""
-    keys = (*workload_keys(pod), ANY_WORKLOAD)
-    durations = next((machine.durations[key] for key in keys if key in machine.durations), None)
+    durations = durations_of_pod(machine, pod)
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     if durations is None or any(each.image in machine.bad_images for each in containers):
         return None
@@ -40,9 +57,8 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
         return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
     is_timed = (run.started_at or 0) >= durations.startup_from
     startup = durations.startup if is_timed else 0
-    waits_for_probes = (
-        is_timed and durations.obeys_probe_delays and any(map(_has_probe_delay, containers))
-    )
+    delays = (_has_probe_delay(each, durations.probe_phase) for each in containers)
+    waits_for_probes = is_timed and durations.obeys_probe_delays and any(delays)
     is_instant = not (startup or durations.shutdown or waits_for_probes)
     if is_instant and _has_equal_pre_stop_hooks(pod):
         return None
@@ -51,8 +67,10 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     return evolve(stopping, opens_after=startup)
 
 
-def _has_probe_delay(container: Container) -> bool:
+def _has_probe_delay(container: Container, phase: str) -> bool:
     """Return whether its probes keep it unready for a while, even if it listens at once."""
+    if phase != EARLY_PHASE and startup_probe(container):
+        return True
     probes = filter(None, (startup_probe(container), container.readiness_probe))
     return any(each.initial_delay_seconds or each.success_threshold > 1 for each in probes)
 

@@ -72,6 +72,7 @@ from wavetank.model.kubelet.termination import (
     mark_stopping_if_finished,
     seconds_to_active_deadline,
     terminate_deleted_pod,
+    terminate_removed_pod,
     terminate_undeleted_pod,
 )
 from wavetank.model.machines.commands import InspectMachine, KillPod, StartPod, UpdateSandbox
@@ -143,7 +144,10 @@ def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
             continue
         pod = view.get(Pod, sandbox.key)
         if pod is None or pod.metadata.uid != sandbox.uid:  # deleted while the kubelet was down
-            yield KillPod(sandbox.uid, "the Pod object was deleted")
+            if sandbox.is_precise:  # its stop takes time, on the pod's own worker
+                yield Enqueue((sandbox.key,))
+            else:
+                yield KillPod(sandbox.uid, "the Pod object was deleted")
     lease = Lease(
         ObjectMeta(name=name, namespace=NODE_LEASE_NAMESPACE), LeaseSpec(name, renew_time=view.now)
     )
@@ -189,11 +193,17 @@ def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:
             # Resync: no event follows if the mirror pod could not be replaced.
             return Reconciled(SYNC_FREQUENCY_SECONDS)
         return result
+    waits = []
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
-            yield KillPod(sandbox.uid, "the Pod object was deleted")
-    if pod is None:
-        return None
+            waits.append((yield from terminate_removed_pod(sandbox, view.now)))
+    result = None if pod is None else (yield from _sync_existing_pod(view, pod))
+    if any(waits):
+        return Reconciled(min(filter(None, (*waits, result and result.requeue_after))))
+    return result
+
+
+def _sync_existing_pod(view: View, pod: Pod) -> Program[Effect, Any, Reconciled | None]:
     uid = pod.metadata.uid
     if is_terminal(pod):
         yield KillPod(uid, "the pod is in a terminal phase")

@@ -16,6 +16,7 @@ from wavetank.model.kubelet.hooks import pre_stop_seconds
 from wavetank.model.kubelet.probes import ProbeResult, evaluate_probes, probe_named, startup_probe
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.commands import InspectMachine, StopContainer, UpdateSandbox
+from wavetank.model.machines.container_timeline import with_scripted_timeline
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 
@@ -61,6 +62,24 @@ def seconds_until_probe_changes(pod: Pod, sandbox: Sandbox, now: int) -> list[in
     """Return the seconds until each container's probe result next changes."""
     changes = (each.next_change for each in _probe_results(pod, sandbox, now).values())
     return [when - now for when in changes if when is not None]
+
+
+def results_despite_exits(pod: Pod, sandbox: Sandbox, since: int, now: int) -> list[ProbeResult]:
+    """Return what the readiness probes say of the containers that have exited from ``since`` on.
+
+    A pod's worker is blocked while it stops the pod (``SyncTerminatingPod``), so only a probe
+    notices an exit. A container without a readiness probe stays ready.
+    """
+    return [
+        evaluate_probes(
+            container_named(pod, run.name),
+            with_scripted_timeline(run, run.behaviour, None, run.started_at),
+            now,
+        )
+        for run in sandbox.containers
+        if run.behaviour is not None and run.started_at is not None and run.stage != "init"
+        if run.state == "ended" and (run.finished_at or 0) >= since
+    ]
 
 
 def is_in_initial_delay(pod: Pod, sandbox: Sandbox, now: int) -> bool:

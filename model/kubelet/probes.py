@@ -3,10 +3,14 @@
 Models the workers of ``pkg/kubelet/prober`` (worker.go). A container with a known behaviour
 alternates between intervals in which it responds and intervals in which it does not. The time at
 which a threshold is reached is therefore computed, instead of simulating a probe every ten seconds.
-No other probe runs until the startup probe has succeeded. Probe periods count from the container's
-start, or for readiness from the end of its startup.
+No other probe runs until the startup probe has succeeded. ``probe_timers.py`` gives the phases.
 
-Not modelled: retries within one probe, the content of HTTP responses, and kubelet restarts.
+A worker runs one probe at a time, so a probe that takes longer than its period delays the next. A
+TCP probe only connects (pkg/probe/tcp), which the kernel does for a hung process too. Without
+``KubeConfig.precise_kubelet``, a probe takes no time, and any probe of a hung process fails.
+
+Not modelled: retries within one probe, the content of HTTP responses, a full accept queue, and
+kubelet restarts.
 """
 
 from __future__ import annotations
@@ -24,11 +28,11 @@ from wavetank.model.machines.container import (
     IN_POST_START_HOOK,
     ContainerRun,
 )
-from wavetank.model.machines.listening import is_responsive
+from wavetank.model.machines.listening import closing_time, has_open_ports, is_responsive
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
-STARTUP, LIVENESS = "startup", "liveness"
+STARTUP, LIVENESS, READINESS = "startup", "liveness", "readiness"
 
 
 @frozen
@@ -49,15 +53,13 @@ class ProbeResult:
 
 def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeResult:
     """Return the probe result of a running container at time ``now``."""
-    began = (run.started_at or 0) + hook_seconds(
-        container, POST_START, run.behaviour, run.hook_config
-    )
+    began, timers = post_start_end(container, run), run.probe_timers
     if now < began:
         return ProbeResult(False, "", began, IN_POST_START_HOOK)
     started_up, startup = began, startup_probe(container)
     if startup is not None:
         when, succeeded = next(
-            probe_transitions(startup, container, run, began, began), (None, None)
+            probe_transitions(startup, container, run, timers.get(STARTUP, began), began), (None, None)
         )
         if when is None or now < when:
             return ProbeResult(False, "", when, AWAITING_STARTUP_PROBE)
@@ -67,13 +69,14 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     liveness_failures, readiness_changes = [], [(started_up, True)]
     if container.liveness_probe is not None:
         liveness_changes = probe_transitions(
-            container.liveness_probe, container, run, began, started_up
+            container.liveness_probe, container, run, timers.get(LIVENESS, began), started_up
         )
         liveness_failures = [when for when, succeeded in liveness_changes if not succeeded]
     if container.readiness_probe is not None:
+        base = timers.get(READINESS, started_up)
         readiness_changes = [
             (started_up, False),
-            *probe_transitions(container.readiness_probe, container, run, started_up, started_up),
+            *probe_transitions(container.readiness_probe, container, run, base, started_up),
         ]
     ready = [succeeded for when, succeeded in readiness_changes if when <= now][-1]
     next_change = min(
@@ -83,6 +86,12 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     return ProbeResult(
         ready, LIVENESS if any(when <= now for when in liveness_failures) else "", next_change
     )
+
+
+def post_start_end(container: Container, run: ContainerRun) -> Moment:
+    """Return when a container's postStart hook ends, or its start if it has none."""
+    seconds = hook_seconds(container, POST_START, run.behaviour, run.hook_config)
+    return (run.started_at or 0) + seconds
 
 
 def startup_probe(container: Container) -> Probe | None:
@@ -101,7 +110,8 @@ def probe_transitions(
 ) -> Iterator[tuple[int, bool]]:
     """Yield (time, success) whenever the probe's result changes by reaching a threshold.
 
-    The probe runs every period from ``base``, but not before ``since`` or during its initial delay.
+    The timer ticks at ``base`` and at every period around it. No probe runs before ``since`` or
+    during its initial delay.
     A probe that names a port that the container does not declare always errors and has no result.
     """
     if (
@@ -113,45 +123,39 @@ def probe_transitions(
         return
     period = probe.period_seconds or Probe().period_seconds
     earliest = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
-    next_probe = base + ceil((earliest - base) / period) * period
-    streak_outcome = result = None
-    toggle_times = _success_toggle_times(probe, container, run)
-    for success, until in _responsiveness_intervals(toggle_times):
-        if until is not None and until <= next_probe:
-            continue
-        if success != streak_outcome:
-            needed = probe.success_threshold if success else probe.failure_threshold
-            streak_outcome, threshold_at = success, next_probe + (needed - 1) * period
-        if success != result and (until is None or threshold_at < until):
+    at, streak = earliest + (base - earliest) % period, 0
+    changes = {*run.answers, *(until for until, _ in run.answered_in), closing_time(run)}
+    outcome = result = None
+    while True:
+        # One pass covers all the evenly spaced probes before the container's next change.
+        success, seconds = _run_probe(probe, container, run, at)
+        until = min((each for each in changes if each is not None and each > at), default=None)
+        stride = max(period, seconds)
+        count = None if until is None else ceil((until - at) / stride)
+        if seconds < period and (at - base) % period:
+            count = 1  # it was overdue, and the next one follows the timer again
+        outcome, streak = success, streak if success == outcome else 0
+        needed = (probe.success_threshold if success else probe.failure_threshold) - streak
+        if success != result and (count is None or needed <= count):
             result = success
-            yield threshold_at, success
-        if until is not None:
-            next_probe += ceil((until - next_probe) / period) * period
+            yield at + (needed - 1) * stride + seconds, success
+        if count is None:
+            return
+        last, streak = at + (count - 1) * stride, streak + count
+        at = max(last + seconds, last + period - (last - base) % period)
 
 
-def _success_toggle_times(probe: Probe, container: Container, run: ContainerRun) -> tuple[int, ...]:
-    """Return the times at which the probe alternately starts and stops succeeding."""
-    if not run.answered_in:
-        return run.answers if probe_succeeds(probe, container, run) else ()
-    toggle_times: list[int] = []
-    for when in sorted({*run.answers, *(until for until, _ in run.answered_in)}):
-        seconds = next((each for until, each in run.answered_in if when < until), None)
-        succeeds = is_responsive(run, when) and probe_succeeds(probe, container, run, seconds)
-        if succeeds != len(toggle_times) % 2:
-            toggle_times.append(when)
-    return tuple(toggle_times)
-
-
-def _responsiveness_intervals(toggle_times: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
-    """Yield (whether the container responds, end time) for each interval since its start.
-
-    The container does not respond at first, and that flips at each of ``toggle_times``.
-    """
-    responds = False
-    for until in toggle_times:
-        yield responds, until
-        responds = not responds
-    yield responds, None
+def _run_probe(probe: Probe, container: Container, run: ContainerRun, at: int) -> tuple[bool, int]:
+    """Return whether a probe that begins at this time succeeds, and the seconds that it takes."""
+    present = (run.behaviour or Behaviour()).answers_in
+    answers_in = next((each for until, each in run.answered_in if at < until), present)
+    succeeds = is_responsive(run, at) and probe_succeeds(probe, container, run, answers_in)
+    if not run.is_precise:
+        return succeeds, 0
+    connects = has_open_ports(run, at) and probe_succeeds(probe, container, run, 0)
+    if not connects or probe.rest.get("tcpSocket"):
+        return connects, 0
+    return succeeds, answers_in if succeeds else probe.rest.get("timeoutSeconds") or 1
 
 
 def probe_succeeds(

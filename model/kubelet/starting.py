@@ -26,12 +26,14 @@ from wavetank.model.kubelet.container_validation import (
 )
 from wavetank.model.kubelet.containers import (
     KubeletMemory,
+    back_off_start,
     next_back_off,
     remaining_backoff_seconds,
     should_start_container,
 )
-from wavetank.model.kubelet.durations import behaviour_from_durations
-from wavetank.model.kubelet.hooks import POST_START, config_for_hooks, hook_seconds
+from wavetank.model.kubelet.durations import behaviour_from_durations, creation_seconds, durations_of_pod
+from wavetank.model.kubelet.hooks import POST_START, config_for_hooks, hook_seconds, pre_stop_seconds
+from wavetank.model.kubelet.probe_timers import probe_timers
 from wavetank.model.kubelet.references import (
     ResolvedReferences,
     ResourceVersions,
@@ -43,7 +45,7 @@ from wavetank.model.kubelet.resize import restore_allocation
 from wavetank.model.kubelet.status import waiting_reason
 from wavetank.model.kubelet.status_manager import report_pod_status
 from wavetank.model.kubelet.volume_manager import mount_pod_volumes
-from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.behaviour import Behaviour, Durations
 from wavetank.model.machines.commands import InspectMachine, StartContainers
 from wavetank.model.machines.container import (
     AWAITING_STARTUP_PROBE,
@@ -99,16 +101,23 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
     for run, before in zip(current.containers, sandbox.containers, strict=True):
         # A container that was running before has not been prepared for a start.
         if before.state != "running" and should_start_container(pod, run, runs):
-            name, ended_at = f"{current.uid}/{run.name}", run.finished_at
+            name, ended_at = f"{current.uid}/{run.name}", back_off_start(run)
             blocked_by = prepared.held_up.get(run.name, "")
             wait = (
                 0
                 if ended_at is None
                 else remaining_backoff_seconds(back_offs.get(name), ended_at, view.now)
             )
+            starts_at = run.starts_at
+            if starts_at is None:
+                is_first = not has_started_container(current)
+                starts_at = view.now + creation_seconds(machine, pod, view.now, is_first=is_first)
             if blocked_by or wait:
                 waits.append(wait or BACK_OFF_PERIOD)
-                run = evolve(run, state="waiting", held_up_by=blocked_by)
+                run = evolve(run, state="waiting", held_up_by=blocked_by, starts_at=None)
+            elif view.now < starts_at:
+                waits.append(starts_at - view.now)
+                run = evolve(run, held_up_by="", starts_at=starts_at)
             else:
                 if ended_at is not None:
                     back_offs = back_offs.set(
@@ -119,6 +128,8 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
                 run = evolve(
                     start_container_run(machine, pod, run, view.now), given=given, held_up_by=""
                 )
+                if run.is_precise:
+                    run = _with_precise_state(machine, pod, run, current.start_time)
                 run = fail_on_port_conflict(
                     run, (*runs, *current.containers[len(runs) + 1 :]), view.now
                 )
@@ -128,6 +139,19 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
     yield StartContainers(current)
     yield from report_pod_status(pod, current)
     return min(waits, default=None)
+
+
+def _with_precise_state(
+    machine: Machine, pod: Pod, run: ContainerRun, pod_started: int
+) -> ContainerRun:
+    """Return a container that has just started, with what its probes and its stop depend on."""
+    container, durations = container_named(pod, run.name), durations_of_pod(machine, pod)
+    return evolve(
+        run,
+        probe_timers=probe_timers(container, run, durations or Durations(), pod_started),
+        has_pre_stop=pre_stop_seconds(container, run) > 0,
+        exited_before=run.finished_at,
+    )
 
 
 def resolve_start_prerequisites(
@@ -191,7 +215,10 @@ def new_sandbox(machine: Machine, pod: Pod, now: int) -> Sandbox:
     # the API status may be stale
     restart_counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
     runs = (
-        ContainerRun(c.name, stage, restarts=restart_counts.get(c.name, 0)) for c, stage in stages
+        ContainerRun(
+            c.name, stage, restarts=restart_counts.get(c.name, 0), is_precise=machine.precise_kubelet
+        )
+        for c, stage in stages
     )
     return Sandbox(
         key=key_of(pod),

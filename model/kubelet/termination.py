@@ -5,6 +5,10 @@ period starts when deletion is requested and includes the hooks. A container is 
 preStop hook finishes. A sidecar also waits until the containers after it have stopped. If the
 containers' behaviour is unknown, they all stop at once. The terminal status is reported, and the
 Pod object deleted, only when no container is running.
+
+Under ``KubeConfig.precise_kubelet``, every container has two seconds between SIGTERM and SIGKILL
+(``killContainer``), sidecars that are still waiting are signalled when the grace period ends, and a
+pod whose object is removed has a grace period of one second.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ from wavetank.model.client.effects import Effect, Reconciled
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import pre_stop_seconds
-from wavetank.model.kubelet.probe_manager import record_probe_results, seconds_until_probe_changes
+from wavetank.model.kubelet.probe_manager import record_probe_results, results_despite_exits, seconds_until_probe_changes
 from wavetank.model.kubelet.starting import container_named, new_sandbox
 from wavetank.model.kubelet.static_pods import has_no_mirror, pod_for_status_write
 from wavetank.model.kubelet.status import (
@@ -43,6 +47,29 @@ from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.container_timeline import MIN_GRACE_PERIOD_SECONDS
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
+
+REMOVED_POD_GRACE_SECONDS = 1
+"""The shortest grace period (``calculateEffectiveGracePeriod`` in pkg/kubelet/pod_workers.go)."""
+
+
+def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, int | None]:
+    """Stop a pod whose object is gone, as after a forced deletion. Return the seconds to wait."""
+    uid, grace = sandbox.uid, REMOVED_POD_GRACE_SECONDS
+    running = [run for run in sandbox.containers if run.state == "running"]
+    hook = grace * any(run.has_pre_stop for run in running)
+    if sandbox.is_precise and sandbox.state != "stopped" and (hook or sandbox.is_known):
+        since = now if sandbox.removed_at is None else sandbox.removed_at
+        yield UpdateSandbox(evolve(sandbox, removed_at=since))
+        for run in running if sandbox.is_known and sandbox.removed_at is None else ():
+            yield StopContainer(uid, run.name, grace * run.has_pre_stop, grace, now)
+        if not sandbox.is_known and now < since + hook:
+            return since + hook - now
+        yield StopPod(uid)
+        left = since + grace + MIN_GRACE_PERIOD_SECONDS - now
+        if left > 0 and (yield InspectMachine()).pods[uid].state != "stopped":
+            return left
+    yield KillPod(uid, "the Pod object was deleted")
+    return None
 
 
 def terminate_deleted_pod(
@@ -157,14 +184,19 @@ def advance_pod_shutdown(
     as it was before its removal.
     """
     uid, hook = sandbox.uid, min(max_pre_stop_seconds(pod, sandbox), grace)
-    deadline = since + (max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace)
+    is_precise, grace_left = sandbox.is_precise, max(0, since + grace - now)
+    has_sidecars = any(run.stage == "sidecar" for run in sandbox.containers)
+    last_signal = grace if is_precise and sandbox.is_known and has_sidecars else hook
+    shortest = last_signal + MIN_GRACE_PERIOD_SECONDS if hook or is_precise else 0
+    deadline = since + max(grace, shortest)
     if now < deadline and sandbox.is_known:
         yield StopPod(uid)
         for _ in sandbox.containers:  # a container may stop immediately, unblocking the next
-            for run in next_containers_to_stop(sandbox):
+            for run in next_containers_to_stop(sandbox, is_overdue=is_precise and not grace_left):
                 begins = since if run.stage == "sidecar" else now
                 ends = min(begins + _pre_stop_seconds(pod, run), since + grace)
-                yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)
+                left = grace_left if is_precise else deadline - now
+                yield StopContainer(uid, run.name, max(0, ends - now), left, now)
             sandbox = (yield InspectMachine()).pods[uid]
     if now >= deadline or sandbox.state == "stopped":
         yield KillPod(uid, "the grace period expired")
@@ -179,15 +211,21 @@ def advance_pod_shutdown(
         deadline = since + hook
     else:
         yield StopPod(uid)
+    if now < since + last_signal:
+        deadline = min(deadline, since + last_signal)
     sandbox = yield from record_probe_results(pod, (yield InspectMachine()).pods[uid], now)
     if readiness_gate_types(pod):
         sandbox = with_readiness_gates(pod, sandbox, (yield InspectMachine()).granted, now)
         yield UpdateSandbox(sandbox)
     is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
+    exited = results_despite_exits(pod, sandbox, since, now) if is_precise else []
+    unready = sum(not run.ready for run in sandbox.containers if run.stage != "init")
+    is_unnoticed = 0 < unready == sum(each.ready for each in exited) and not sandbox.gated
     # For a deleted pod with known behaviour, only readiness probes cause interim reports.
-    if is_probed or not (sandbox.is_known and is_deleting(pod)):
+    if (is_probed and not is_unnoticed) or not (sandbox.is_known and is_deleting(pod)):
         yield from report_pod_status(pod, sandbox)
-    return Reconciled(min((deadline - now, *seconds_until_probe_changes(pod, sandbox, now))))
+    waits = [each.next_change - now for each in exited if each.ready and each.next_change]
+    return Reconciled(min((deadline - now, *waits, *seconds_until_probe_changes(pod, sandbox, now))))
 
 
 def _pre_stop_seconds(pod: Pod, run: ContainerRun) -> int:
@@ -199,7 +237,10 @@ def max_pre_stop_seconds(pod: Pod, sandbox: Sandbox) -> int:
     return max(_pre_stop_seconds(pod, run) for run in sandbox.containers)
 
 
-def next_containers_to_stop(sandbox: Sandbox) -> list[ContainerRun]:
-    """Return the containers to stop now: all non-sidecars, or else the last running sidecar."""
+def next_containers_to_stop(sandbox: Sandbox, *, is_overdue: bool = False) -> list[ContainerRun]:
+    """Return the containers to stop now: all non-sidecars, or else the last running sidecar.
+
+    Once the grace period is over (``is_overdue``), no sidecar waits for its turn.
+    """
     running = [run for run in sandbox.containers if run.state == "running"]
-    return [run for run in running if run.stage != "sidecar"] or running[-1:]
+    return [run for run in running if is_overdue or run.stage != "sidecar"] or running[-1:]

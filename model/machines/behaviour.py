@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Any
 
 from attrs import field
+from attrs.validators import in_
 
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
 from wavetank.model.values import frozen
@@ -77,6 +78,11 @@ ANY_WORKLOAD = "*"
 """The key of the durations of all workloads that have none of their own."""
 
 
+EARLY_PHASE, LATE_PHASE, USUAL_PHASE = PROBE_PHASES = ("early", "late", "usual")
+"""A probe's timer starts with its container, ticks just before each change, or starts with the pod.
+"""
+
+
 @frozen
 class Durations:
     """The seconds that a workload's containers take, unless their image has a ``Behaviour``.
@@ -88,6 +94,12 @@ class Durations:
     - ``fits_probes``: ``startup`` is shortened to what the startup and liveness probes allow.
     - ``obeys_probe_delays``: readiness waits for ``initialDelaySeconds`` even if ``startup`` is 0.
     - ``accepts_after_sigterm``: as in :class:`Behaviour`.
+
+    The last two fields also apply to an image that has a ``Behaviour``.
+
+    - ``creation``: from a pod's admission until its first container starts. If it is not 0, each
+      later start or restart takes one second.
+    - ``probe_phase``: one of :data:`PROBE_PHASES`.
     """
 
     startup: int = field(default=0, validator=_validate_nonnegative_seconds)
@@ -97,3 +109,5 @@ class Durations:
     fits_probes: bool = False
     obeys_probe_delays: bool = False
     accepts_after_sigterm: bool | None = None
+    creation: int = field(default=0, validator=_validate_nonnegative_seconds)
+    probe_phase: str = field(default=EARLY_PHASE, validator=in_(PROBE_PHASES))

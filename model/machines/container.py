@@ -55,6 +55,14 @@ class ContainerRun:
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
     - ``signalled_at``: when this run gets SIGTERM; None until the kubelet begins to stop it.
     - ``hook_config``: the data of its ConfigMaps at its start, if a hook's duration depends on it.
+    - ``starts_at``: when the runtime will have created and started it; None if it is not doing so.
+
+    The last fields are set only under ``KubeConfig.precise_kubelet``, as ``is_precise`` records.
+
+    - ``probe_timers``: by probe, a time at which its timer ticks. Without one, the periods count
+      from the container's start, or for readiness from the end of its startup.
+    - ``has_pre_stop``: whether its preStop hook takes time, which is known without the Pod object.
+    - ``exited_before``: when the run before the latest one exited; None if there was none.
     """
 
     name: str
@@ -77,6 +85,11 @@ class ContainerRun:
     ended_for: str = ""
     answered_in: tuple[tuple[Moment, int], ...] = ()
     signalled_at: Moment | None = field(default=None, metadata={"digest": False})
+    starts_at: Moment | None = None
+    is_precise: bool = False
+    probe_timers: FrozenMap[str, Moment] = FrozenMap()
+    has_pre_stop: bool = False
+    exited_before: Moment | None = None
     hook_config: FrozenMap[str, FrozenMap[str, str]] = FrozenMap()
 
 
@@ -114,6 +127,7 @@ def mark_started(
         started_at=now,
         answered_in=(),
         signalled_at=None,
+        starts_at=None,
         ends_with=code if runs_to_completion else None,
     )
 

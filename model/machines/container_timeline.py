@@ -127,14 +127,15 @@ def container_disk_usage(run: ContainerRun, now: int) -> int:
 def schedule_graceful_stop(run: ContainerRun, hook: int, grace: int, now: int) -> ContainerRun:
     """Schedule the container's exit: a preStop hook of ``hook`` seconds starts now, then SIGTERM.
 
-    The container is killed after ``grace`` seconds, but gets at least two seconds after a hook.
+    The container is killed after ``grace`` seconds, but gets at least two seconds after SIGTERM.
+    Without ``is_precise``, it gets those only after a hook.
     """
     behaviour = run.behaviour
     stops_in = 0 if behaviour is None else behaviour.stops_in
     hook = min(hook, grace)
     if behaviour is not None and (run.signalled_at is None or now + hook < run.signalled_at):
         run = silent_once_closed(evolve(run, signalled_at=now + hook))
-    kill_after = max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace
+    kill_after = max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook or run.is_precise else grace
     exit_after = None if stops_in is None else hook + stops_in
     stop_after, code = (
         (kill_after, SIGKILL_EXIT_CODE)

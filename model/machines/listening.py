@@ -60,13 +60,21 @@ def is_responsive(run: ContainerRun, now: Moment) -> bool:
 
 
 def closing_time(run: ContainerRun) -> Moment | None:
-    """Return when a container closes its ports while it still runs, or None if it does not."""
+    """Return when a container closes its ports, or None if it has no reason to."""
     behaviour, times = run.behaviour or Behaviour(), []
     if behaviour.closes_after is not None:
         times.append((run.started_at or 0) + behaviour.closes_after)
     if behaviour.accepts_after_sigterm is False and run.signalled_at is not None:
         times.append(run.signalled_at)
+    if run.state == "ended" and run.finished_at is not None:
+        times.append(run.finished_at)
     return min(times, default=None)
+
+
+def has_open_ports(run: ContainerRun, now: Moment) -> bool:
+    """Return whether the kernel completes connections to a container, as it does during a hang."""
+    closes = closing_time(run)
+    return bool(run.answers) and run.answers[0] <= now and (closes is None or now < closes)
 
 
 def silent_once_closed(run: ContainerRun) -> ContainerRun:

@@ -44,6 +44,8 @@ class Sandbox:
     - ``gated``: whether one of its readiness gates is not satisfied.
     - ``allocated``: the resources of each container, which add up to ``requests``; () if unknown.
     - ``resize``: the result of the latest resize (Completed, Deferred or Infeasible), or "".
+    - ``removed_at``: when the kubelet saw that the Pod object is gone; None while it exists. The
+      pod's requests count only until then.
     """
 
     key: ObjectKey
@@ -63,11 +65,20 @@ class Sandbox:
     gated: bool = False
     allocated: PodResources = field(default=(), metadata={"digest": False})
     resize: str = ""
+    removed_at: Moment | None = None
 
     @property
     def is_known(self) -> bool:
-        """Whether any of its containers has a scripted behaviour or is blocked from starting."""
-        return any(run.behaviour is not None or run.held_up_by for run in self.containers)
+        """Whether any of its containers has a scripted behaviour, or has to wait for its start."""
+        return any(
+            run.behaviour is not None or run.held_up_by or run.starts_at is not None
+            for run in self.containers
+        )
+
+    @property
+    def is_precise(self) -> bool:
+        """Whether its containers follow the rules of ``KubeConfig.precise_kubelet``."""
+        return any(run.is_precise for run in self.containers)
 
 
 def with_containers(sandbox: Sandbox, containers: tuple[ContainerRun, ...], now: int) -> Sandbox:
@@ -95,7 +106,7 @@ class Machine:
     - ``gone``: whether the machine has been removed permanently.
     - ``restarts``: restart counts by pod and container, which survive a power failure on disk.
     - ``allocations``: the allocated sizes of resized pods at the last power failure, also on disk.
-    - ``durations``: as in ``KubeConfig``.
+    - ``durations``, ``precise_kubelet``: as in ``KubeConfig``.
     """
 
     node: Node
@@ -113,6 +124,7 @@ class Machine:
         default=FrozenMap(), metadata={"digest": False}
     )
     durations: FrozenMap[str, Durations] = field(default=FrozenMap(), metadata={"digest": False})
+    precise_kubelet: bool = field(default=False, metadata={"digest": False})
 
     @property
     def name(self) -> str:
@@ -144,7 +156,7 @@ class Machine:
         """Return the total requests of its pods by resource, including pods that are stopping."""
         used = {PODS_RESOURCE: 0}
         for sandbox in self.pods.values():
-            if sandbox.state == "stopped":
+            if sandbox.state == "stopped" or sandbox.removed_at is not None:
                 continue
             used[PODS_RESOURCE] += 1
             for resource, amount in sandbox.requests.items():

@@ -20,7 +20,8 @@ from wavetank.model.machines.machine import Machine
 )
 def kubelet_running_pods_fit_allocatable(name: str, machine: Machine) -> Iterator[str]:
     """The requests of the pods that run on a node never exceed its allocatable resources."""
-    running = [each for each in machine.pods.values() if each.state != "stopped"]
+    admitted = (each for each in machine.pods.values() if each.removed_at is None)
+    running = [each for each in admitted if each.state != "stopped"]
     total = {"pods": len(running)}
     for each in running:
         for resource, amount in each.requests.items():

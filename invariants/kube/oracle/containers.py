@@ -153,5 +153,10 @@ def kill_deadline(pod: Pod, sandbox: Sandbox) -> int | None:
     if since is None:
         return None
     hook_seconds = min(longest_pre_stop(pod, sandbox), grace_period(pod))
+    if sandbox.is_precise:
+        # A sidecar may have to wait for its turn until the grace period ends.
+        may_wait = sandbox.is_known and any(run.stage == "sidecar" for run in sandbox.containers)
+        signalled = grace_period(pod) if may_wait else hook_seconds
+        return since + max(grace_period(pod), signalled + MIN_GRACE_AFTER_HOOK)
     # A preStop hook can extend the grace period by up to MIN_GRACE_AFTER_HOOK.
     return since + max(grace_period(pod), hook_seconds and hook_seconds + MIN_GRACE_AFTER_HOOK)

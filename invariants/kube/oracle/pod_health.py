@@ -147,6 +147,7 @@ def _container_stays_healthy(container: Container, behaviour: Behaviour) -> bool
     if (
         outlasts_recovery(behaviour.opens_after)
         or behaviour.hangs_after is not None
+        or behaviour.closes_after is not None
         or behaviour.ends_after is not None
         or bool(behaviour.binds)
         or behaviour.leaks

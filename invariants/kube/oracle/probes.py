@@ -27,9 +27,9 @@ class ProbeSettings:
     - ``delay``, ``period``: seconds before the first attempt and between attempts.
     - ``successes``, ``failures``: consecutive results needed to change the outcome.
     - ``grace``: the termination grace period after a failure; None for the pod's.
-    - ``is_answered``: whether the probe succeeds against a responsive container. None if it cannot
-      run because its named port does not exist.
-    - ``was_answered``: (until, the same result) for each earlier response time.
+    - ``is_reachable``: whether the container opens the probe's port. None if the probe cannot run
+      because its named port does not exist.
+    - ``timeout``: the seconds that it waits for a response; None if it only connects.
     """
 
     delay: int
@@ -37,8 +37,8 @@ class ProbeSettings:
     successes: int
     failures: int
     grace: int | None
-    is_answered: bool | None
-    was_answered: tuple[tuple[int, bool | None], ...] = ()
+    is_reachable: bool | None
+    timeout: int | None = None
 
 
 @frozen
@@ -101,34 +101,29 @@ def probes_of(container: Container, run: ContainerRun) -> Mapping[str, ProbeSett
 def _parse_probe(
     timing: Mapping[str, Any], fields: Mapping[str, Any], container: Container, run: ContainerRun
 ) -> ProbeSettings:
-    assert run.behaviour is not None
     return ProbeSettings(
         timing.get("initialDelaySeconds", 0),
         timing.get("periodSeconds", 10) or 10,
         timing.get("successThreshold", 1),
         timing.get("failureThreshold", 3),
         fields.get("terminationGracePeriodSeconds"),
-        _probe_succeeds(fields, container, run, run.behaviour.answers_in),
-        tuple((until, _probe_succeeds(fields, container, run, n)) for until, n in run.answered_in),
+        _opens_port(fields, container, run),
+        None if fields.get("tcpSocket") else fields.get("timeoutSeconds") or 1,
     )
 
 
-def _probe_succeeds(
-    fields: Mapping[str, Any], container: Container, run: ContainerRun, answers_in: int
-) -> bool | None:
-    """Return whether the container listens on the probe's port and responds within the timeout."""
+def _opens_port(fields: Mapping[str, Any], container: Container, run: ContainerRun) -> bool | None:
+    """Return whether the container listens on the probe's port; None if its name is unknown."""
     behaviour = run.behaviour
     assert behaviour is not None
-    tcp_socket = fields.get("tcpSocket")
-    handler = tcp_socket or fields.get("httpGet") or fields.get("grpc") or {}
+    handler = fields.get("tcpSocket") or fields.get("httpGet") or fields.get("grpc") or {}
     port = handler.get("port")
     if isinstance(port, str):
         named_ports = {each.name: each.container_port for each in container.ports}
         port = named_ports.get(port, int(port) if port.isdecimal() else None)
         if port is None:
             return None
-    in_time = bool(tcp_socket) or answers_in < (fields.get("timeoutSeconds") or 1)
-    return in_time and (port is None or not behaviour.ports or port in behaviour.ports)
+    return port is None or not behaviour.ports or port in behaviour.ports
 
 
 def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
@@ -157,9 +152,10 @@ def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
     """Return the probe results of a container run that nothing else stops."""
     probes = probes_of(container, run)
     started = (run.started_at or 0) + hook_duration(container, "postStart", run)
-    hook_end = started
+    hook_end, timers = started, run.probe_timers
     if STARTUP in probes:
-        first = next(_probe_transitions(probes[STARTUP], run, hook_end, hook_end), None)
+        base = timers.get(STARTUP, hook_end)
+        first = next(_probe_transitions(probes[STARTUP], run, base, hook_end), None)
         if first is None:
             return ProbeTimeline()
         started, succeeded = first
@@ -167,14 +163,13 @@ def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
             return ProbeTimeline((), (started, STARTUP), probes[STARTUP].grace)
     killed, grace = None, None
     if LIVENESS in probes:
-        results = _probe_transitions(probes[LIVENESS], run, hook_end, started)
+        results = _probe_transitions(probes[LIVENESS], run, timers.get(LIVENESS, hook_end), started)
         when = next((when for when, succeeded in results if not succeeded), None)
         killed, grace = None if when is None else (when, LIVENESS), probes[LIVENESS].grace
     if READINESS not in probes:
         return ProbeTimeline(((started, True),), killed, grace, started)
-    return ProbeTimeline(
-        tuple(_probe_transitions(probes[READINESS], run, started, started)), killed, grace, started
-    )
+    turns = _probe_transitions(probes[READINESS], run, timers.get(READINESS, started), started)
+    return ProbeTimeline(tuple(turns), killed, grace, started)
 
 
 def _probe_transitions(
@@ -184,22 +179,51 @@ def _probe_transitions(
 
     The probe runs every period from ``base``, but not before ``since`` or its initial delay.
     """
-    if probe.is_answered is None:
+    if probe.is_reachable is None:
         return
     earliest = max(since, (run.started_at or 0) + probe.delay)
+    closes = _closing_time(run)
     # From this time on, every attempt has the same result.
-    settled = max((earliest, *run.answers, *(until for until, _ in probe.was_answered)))
+    settled = max((earliest, *run.answers, closes or 0, *(until for until, _ in run.answered_in)))
     result, previous, in_a_row = None, None, 0
-    start = base if earliest <= base else earliest + (base - earliest) % probe.period
-    for when in range(start, max(start, settled) + probe.period, probe.period):
-        earlier = (answered for until, answered in probe.was_answered if when < until)
-        is_answered = bool(next(earlier, probe.is_answered))
-        # run.answers holds the times at which the container alternately starts and stops
-        # responding.
-        succeeded = is_answered and sum(each <= when for each in run.answers) % 2 == 1
+    when = earliest + (base - earliest) % probe.period
+    while True:
+        succeeded, seconds = _attempt(probe, run, when, closes)
         in_a_row = in_a_row + 1 if succeeded is previous else 1
         previous = succeeded
         still_needed = (probe.successes if succeeded else probe.failures) - in_a_row
-        if succeeded is not result and (still_needed <= 0 or when >= settled):  # later probes agree
+        is_steady = when >= settled and (seconds >= probe.period or (when - base) % probe.period == 0)
+        if succeeded is not result and (still_needed <= 0 or is_steady):  # later probes agree
             result = succeeded
-            yield when + max(still_needed, 0) * probe.period, succeeded
+            yield when + max(still_needed, 0) * max(probe.period, seconds) + seconds, succeeded
+        if is_steady:
+            return
+        # A tick that comes while the probe runs is kept until it has finished.
+        when += max(seconds, probe.period - (when - base) % probe.period)
+
+
+def _closing_time(run: ContainerRun) -> int | None:
+    """Return when the container closes its ports, or None if only its exit does."""
+    assert run.behaviour is not None
+    after = run.behaviour.closes_after
+    scripted = None if after is None else (run.started_at or 0) + after
+    signalled = run.signalled_at if run.behaviour.accepts_after_sigterm is False else None
+    return min((each for each in (scripted, signalled) if each is not None), default=None)
+
+
+def _attempt(
+    probe: ProbeSettings, run: ContainerRun, when: int, closes: int | None
+) -> tuple[bool, int]:
+    """Return the result of one probe, and its duration in seconds."""
+    assert run.behaviour is not None
+    earlier = (seconds for until, seconds in run.answered_in if when < until)
+    response_time = next(earlier, run.behaviour.answers_in)
+    # run.answers holds the times at which the container alternately starts and stops responding.
+    changes = sum(each <= when for each in run.answers)
+    if not probe.is_reachable or not changes or (closes is not None and closes <= when):
+        return False, 0
+    responds = changes % 2 == 1
+    if probe.timeout is None:
+        return responds or run.is_precise, 0
+    succeeded = responds and response_time < probe.timeout
+    return succeeded, (response_time if succeeded else probe.timeout) if run.is_precise else 0

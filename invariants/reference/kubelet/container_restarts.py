@@ -31,6 +31,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
@@ -53,10 +54,21 @@ def _initial_back_offs(plane: ControlPlane) -> BackOffs:
 
 def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun) -> int:
     """Return the earliest time, on the node's clock, at which the container may restart."""
-    if run.finished_at is None:
+    if (exited := _exit_seen_by_back_off(run)) is None:
         return 0
     delay, restarted_at, _ = known.get(name, (0, 0, 0))
-    return run.finished_at + (0 if run.finished_at - restarted_at > BACKOFF_RESET else delay)
+    return exited + (0 if exited - restarted_at > BACKOFF_RESET else delay)
+
+
+def _exit_seen_by_back_off(run: ContainerRun) -> int | None:
+    """Return the latest exit, or the one before if a failed probe has only just ended the run."""
+    is_just_killed = run.state == "running" or (run.state == "ended" and run.stopped_for)
+    return run.exited_before if run.is_precise and is_just_killed else run.finished_at
+
+
+def _is_probe_kill(previous: ContainerRun, run: ContainerRun) -> bool:
+    """Return whether a failed probe ended the previous run, perhaps in the step of the restart."""
+    return run.is_precise and (bool(previous.stopped_for) or previous.state == "running")
 
 
 @ghost("kube", start=_initial_back_offs, when=machines)
@@ -64,16 +76,18 @@ def back_offs(
     records: BackOffs, before: ControlPlane, event: None, after: ControlPlane
 ) -> BackOffs:
     """The current backoff of each restarted container. A kubelet that crashes forgets it."""
-    for node, sandbox, run, _ in started_containers(before, after):
-        if run.finished_at is None:
+    for node, sandbox, run, previous in started_containers(before, after):
+        ended = previous if previous is not None and _is_probe_kill(previous, run) else None
+        ended = ended or evolve(run, state="waiting")
+        if (exited := _exit_seen_by_back_off(ended)) is None:
             continue
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
         remembered = before.processes[ProcessName(KUBELET_PREFIX + node)].memory.back_offs
         if name not in remembered and was_fault_injected(after, "crash process", "crash node"):
             records = records.discard(name)
         delay, restarted_at, _ = records.get(name, (0, 0, 0))
-        is_repeated = delay and run.finished_at - restarted_at <= BACKOFF_RESET
-        early_by = max(0, earliest_restart_time(records, name, run) - now)
+        is_repeated = delay and exited - restarted_at <= BACKOFF_RESET
+        early_by = max(0, earliest_restart_time(records, name, ended) - now)
         records = records.set(
             name, (min(2 * delay, MAX_BACKOFF) if is_repeated else INITIAL_BACKOFF, now, early_by)
         )
@@ -212,7 +226,10 @@ def kubelet_starts_all_due_containers(
             name = f"container {run.name} of pod {sync.sandbox.key}"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
                 due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
-                if due <= sync.now:
+                if run.starts_at is not None and run.starts_at > sync.now:
+                    if not sync.looks_again_by(run.starts_at):
+                        yield f"{name} is being created, but no sync is scheduled for its start"
+                elif due <= sync.now:
                     yield f"{name} is due to start, but the pod sync did not start it"
                 elif run.state != "waiting":
                     yield f"{name} waits for its restart, but is not in CrashLoopBackOff"

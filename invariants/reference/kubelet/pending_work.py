@@ -96,8 +96,16 @@ def kubelet_synced_pod_matches_stored_pod(
                 and cached_pod_of(before, node, sandbox) is None
                 and not is_static_pod(machine, sandbox.key)
                 and not _is_queued_or_syncing(process, sandbox.key)
+                and not _is_stopping_after_removal(sandbox, _next_sync_time(process, sandbox.key))
             ):
                 yield f"{process.name} has seen the removal of pod {sandbox.key}, but still runs it"
+
+
+def _is_stopping_after_removal(sandbox: Sandbox, next_sync: int | None) -> bool:
+    """Return whether a removed pod is synced after a second for its hook and two for SIGTERM."""
+    if sandbox.removed_at is None or next_sync is None:
+        return False
+    return next_sync <= sandbox.removed_at + 1 + MIN_GRACE_AFTER_HOOK
 
 
 def _find_pod_errors(
@@ -126,13 +134,21 @@ def _find_pod_errors(
         # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.
         if not (is_deleting(pod) and sandbox.is_known):
             yield from find_pod_status_errors(pod, sandbox, plane.config.granted)
-        elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox)):
+        elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox, next_sync)):
             yield "the pod is reported as ready, although its readiness probe fails"
 
 
-def _readiness_probe_failures(pod: Pod, sandbox: Sandbox) -> Iterator[bool]:
-    probed = {each.name for each in pod.spec.containers if each.readiness_probe}
-    return (not run.ready for run in sandbox.containers if run.name in probed)
+def _readiness_probe_failures(pod: Pod, sandbox: Sandbox, next_sync: int | None) -> Iterator[bool]:
+    """Yield whether each probe has failed. After an exit, it may still be below its threshold."""
+    probes = {each.name: each.readiness_probe for each in pod.spec.containers}
+    for run in sandbox.containers:
+        if (probe := probes.get(run.name)) is None:
+            continue
+        if run.is_precise and run.state == "ended" and next_sync is not None:
+            period = max(probe.period_seconds, probe.rest.get("timeoutSeconds") or 1)
+            yield next_sync > (run.finished_at or 0) + (probe.failure_threshold + 1) * period
+        else:
+            yield not run.ready
 
 
 def _find_termination_errors(pod: Pod, sandbox: Sandbox, next_sync: int | None) -> Iterator[str]:

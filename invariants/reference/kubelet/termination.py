@@ -182,7 +182,8 @@ def _check_container_stop(
             each.name for each in pod.spec.init_containers if each.restart_policy == "Always"
         }
         running = [r.name for r in sandbox.containers if r.state == "running"]
-        if run.name in sidecars and (set(running) - sidecars or running[-1] != run.name):
+        must_wait = run.name in sidecars and (grace_left > 0 or not run.is_precise)
+        if must_wait and (set(running) - sidecars or running[-1] != run.name):
             yield (
                 f"sidecar {name} is stopped too early: sidecars stop last, in reverse order "
                 f"(still running: {', '.join(running)})"

@@ -51,8 +51,8 @@ class FakeContainer:
     @property
     def answers(self) -> bool:
         """Whether the container currently responds to probes."""
-        hangs = self.does.hangs_after is not None and self.age >= self.does.hangs_after
-        return self.runs and self.age >= self.does.opens_after and not hangs
+        is_closed = self.does.closes_after is not None and self.age >= self.does.closes_after
+        return self.runs and self.age >= self.does.opens_after and not is_closed
 
     @property
     def memory(self) -> int:

@@ -35,11 +35,15 @@ from wavetank.model.interface import Action, Model, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probe_manager import is_in_initial_delay
 from wavetank.model.kubelet.starting import container_named
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, USUAL_PHASE, Durations
 from wavetank.model.machines.machine import Sandbox
 from wavetank.selftest.conformance.kubelet import scenarios
 from wavetank.selftest.conformance.kubelet.timelines import find_differences
 
 FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
+
+FAKE_RUNTIME_DURATIONS = Durations(creation=1, probe_phase=USUAL_PHASE)
+"""The recorded kubelet's runtime starts a container within a second, after the probes' timers."""
 
 MAX_SYNC_PASSES = 20
 """A kubelet that has not converged after this many passes within one second never will."""
@@ -78,6 +82,8 @@ def _scenario_config(scenario: Any, driven: bool) -> KubeConfig:
         faults=FrozenMap(dict.fromkeys(FAULTS, 1000)),
         begins=format_time(scenario["begins"]),
         behaviours=FrozenMap({} if driven else scenarios.behaviours_by_image(scenario)),
+        durations=FrozenMap({} if driven else {ANY_WORKLOAD: FAKE_RUNTIME_DURATIONS}),
+        precise_kubelet=True,
         missing_images=(scenarios.MISSING_IMAGE,)
         if scenarios.MISSING_IMAGE in str(scenario["moves"])
         else (),

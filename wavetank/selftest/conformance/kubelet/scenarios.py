@@ -23,6 +23,7 @@ from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
+from wavetank.model.evolve import evolve
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
@@ -111,7 +112,9 @@ def behaviours_by_image(story: Any) -> dict[str, Behaviour]:
     found = {}
     for image, settings in story["images"].items():
         amounts = {key: int(settings.get(key, 0) * 2**20) for key in _FIELDS_IN_MEBIBYTES}
-        found[image] = Behaviour(**settings | amounts | {"ports": tuple(settings.get("ports", ()))})
+        behaviour = Behaviour(**settings | amounts | {"ports": tuple(settings.get("ports", ()))})
+        # A scenario's ``hangs_after`` makes the fake container close its ports.
+        found[image] = evolve(behaviour, hangs_after=None, closes_after=behaviour.hangs_after)
     return found
 
 

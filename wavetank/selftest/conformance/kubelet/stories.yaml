@@ -4,7 +4,7 @@
 # `seconds` is a scenario's duration. Each integer key lists the moves made at that second:
 #   one: {...}                 create pod `one` with this spec; containers are keyed by name,
 #                              `main:` is shorthand for a single container, and `does` is its
-#                              Behaviour (sizes in MiB)
+#                              Behaviour (sizes in MiB; `hangs_after` closes its ports)
 #   delete Pod one: {...}      send a request (also create, patch, update) with this body; without
 #                              a name it targets the node
 #   crash, restart             crash or restart the kubelet
@@ -16,7 +16,6 @@
 # Mutation tests ignore the fields whose names contain any entry of `in`.
 
 parts:
-  - &tick {in: [one], why: "the first probe falls anywhere within its period; in the model, at its start"}
   - &flicker {in: [Ready since], why: "a real kubelet does not tell the moment between a kill and the restart"}
   - &refused {in: [Ready, Initialized, PodScheduled, main., address], why: "conditions and containers of a refused pod are wiped, and told when it is deleted"}
   - &anew {in: [Ready since, startTime], why: "a kubelet of 1.34 that starts again dates this anew"}
@@ -145,7 +144,7 @@ live-never: {seconds: 25, 0: {one: {<<: *never, main: {does: {hangs_after: 8}, l
 live-retried: {differs: *flicker, seconds: 28, 0: {one: {<<: *retried, main: {does: {hangs_after: 15}, livenessProbe: *tcp}}}}
 live-too-early: {seconds: 30, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, initialDelaySeconds: 12}}}}}
 live-in-time: {seconds: 30, 0: {one: {main: {does: {opens_after: 8}, livenessProbe: {<<: *tcp, failureThreshold: 14}}}}}
-live-first-period: {differs: *tick, seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, periodSeconds: 10}}}}}
+live-first-period: {seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, periodSeconds: 10}}}}}
 live-between-two-probes: {seconds: 60, 0: {one: {<<: *never, main: {does: {opens_after: 14, hangs_after: 17}, livenessProbe: {<<: *tcp, periodSeconds: 10, initialDelaySeconds: 5}}}}}
 live-counted-anew: {slack: 5, seconds: 62, 0: {one: {<<: *never, main: {does: {opens_after: 15, hangs_after: 25}, livenessProbe: {<<: *tcp, periodSeconds: 10, initialDelaySeconds: 5}}}}}
 live-grace: {seconds: 40, 0: {one: {<<: *never, terminationGracePeriodSeconds: 15, main: {does: {hangs_after: 8, stops_in: null}, livenessProbe: *tcp}}}}
@@ -158,8 +157,8 @@ startup-protects: {seconds: 28, 0: {one: {main: {does: {opens_after: 14}, startu
 startup-alone: {seconds: 36, 0: {one: {main: {does: {opens_after: 6, hangs_after: 16}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}}
 startup-delay: {seconds: 25, driven: true, 0: {one: {main: {startupProbe: {<<: *tcp, initialDelaySeconds: 12}}}}}
 startup-defaults: {seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 90}, startupProbe: {tcpSocket: {port: 8080}, initialDelaySeconds: 5}}}}}
-startup-first-period: {differs: *tick, seconds: 40, 0: {one: {main: {does: {opens_after: 26}, startupProbe: {tcpSocket: {port: 8080}}}}}}
-startup-at-once: {differs: *tick, seconds: 25, 0: {one: {main: {startupProbe: {tcpSocket: {port: 8080}}}}}}
+startup-first-period: {seconds: 40, 0: {one: {main: {does: {opens_after: 26}, startupProbe: {tcpSocket: {port: 8080}}}}}}
+startup-at-once: {seconds: 25, 0: {one: {main: {startupProbe: {tcpSocket: {port: 8080}}}}}}
 startup-fails: {seconds: 36, 0: {one: {main: {does: {opens_after: 90, stops_in: null}, startupProbe: {<<: *tcp, failureThreshold: 12, terminationGracePeriodSeconds: 10}}}}}
 startup-then-liveness: {seconds: 36, 0: {one: {<<: *never, main: {does: {opens_after: 8, hangs_after: 20}, startupProbe: {<<: *tcp, failureThreshold: 30}, livenessProbe: *tcp}}}}
 startup-then-readiness: {seconds: 30, 0: {one: {main: {does: {opens_after: 8}, startupProbe: {<<: *tcp, failureThreshold: 30}, readinessProbe: {<<: *tcp, periodSeconds: 20}}}}}
@@ -197,7 +196,7 @@ stop-held: {seconds: 30, 0: {one: *held}, 8: {delete Pod one}, 20: {patch Pod on
 stop-held-deaf: {seconds: 30, driven: true, 0: {one: {<<: *held, main: *deaf}}, 8: {delete Pod one: {gracePeriodSeconds: 10}}}
 stop-held-one-of-two: {seconds: 22, 0: {one: {<<: *held, containers: {a: {}, b: *deaf}}}, 8: {delete Pod one: {gracePeriodSeconds: 2}}}
 stop-held-deaf-sidecar: {seconds: 22, 0: {one: {<<: *held, initContainers: {s: {<<: [*side, *deaf]}}}}, 8: {delete Pod one: {gracePeriodSeconds: 2}}}
-stop-held-after-a-probe: {differs: {in: [main], why: "after a failed probe 1.34 counts the back-off from the end of the run before"}, seconds: 40, 0: {one: {<<: *held, main: {does: {opens_after: 99}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}, 27: {delete Pod one}}
+stop-held-after-a-probe: {seconds: 40, 0: {one: {<<: *held, main: {does: {opens_after: 99}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}, 27: {delete Pod one}}
 stop-held-in-init: {seconds: 22, 0: {one: {<<: *held, initContainers: {a: {does: {ends_after: 60}}}}}, 8: {delete Pod one}}
 stop-held-in-back-off: {seconds: 36, 0: {one: {<<: *held, main: *well}}, 23: {delete Pod one}}
 stop-held-never-begun: {seconds: 22, driven: true, 0: {one: {<<: *held, main: *env}}, 8: {delete Pod one}}
