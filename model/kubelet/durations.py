@@ -7,9 +7,10 @@ import re
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, EARLY_PHASE, Behaviour, Durations
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, EARLY_PHASE, LATE_PHASE, Behaviour, Durations
 from wavetank.model.machines.container import (
     EXIT_CODES_ANNOTATION,
     NEVER_EXITS,
@@ -21,6 +22,14 @@ from wavetank.model.machines.shell import UNKNOWN_DURATION
 _SCHEDULED_TIME_SUFFIX = re.compile(r"-\d{1,10}$")
 """What a CronJob adds to its own name to name a Job."""
 
+
+USUAL_CREATION_SECONDS, MAX_CREATION_SECONDS = 3, 4
+"""With the image present, real nodes took 1.2 to 3.9 s to start a new pod's first container."""
+
+SLOWEST_START = FrozenMap(
+    {ANY_WORKLOAD: Durations(creation=MAX_CREATION_SECONDS, probe_phase=LATE_PHASE)}
+)
+"""The ``KubeConfig.durations`` with which scripted containers become ready last."""
 
 LATER_START_SECONDS = 1
 """How long a container's start takes if its pod's sandbox exists."""

@@ -44,6 +44,7 @@ from wavetank.model.kubelet.container_validation import (
     is_valid_image_name,
     violates_run_as_non_root,
 )
+from wavetank.model.kubelet.durations import MAX_CREATION_SECONDS
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import (
@@ -108,7 +109,9 @@ def _check_hangs(workload: Workload) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 LIVENESS_PROBE_MISSING,
                 (f"container {name} of {workload.title} stops responding and is never restarted",),
-                "add a livenessProbe",
+                "use an httpGet or exec livenessProbe, since a tcpSocket probe passes during a hang"
+                if container.liveness_probe and container.liveness_probe.rest.get("tcpSocket")
+                else "add a livenessProbe",
                 about=kind_and_key_of(owner),
                 subject=f"container {name}",
                 field_path=path,
@@ -213,13 +216,16 @@ def _check_progress_deadline(
         for probe in filter(None, (each.readiness_probe, startup_probe(each)))
     ]
     deadline = owner.spec.progress_deadline_seconds
-    if deadline and (slow := [name for seconds, name in waits if seconds > deadline]):
+    slow = [name for n, name in waits if deadline and n and n + MAX_CREATION_SECONDS > deadline]
+    if slow:
+        longest = max(waits)[0]
+        creation = f" after up to {MAX_CREATION_SECONDS} for their creation" * (longest <= deadline)
         yield ManifestFinding(
             ROLLOUT_DEADLINE_EXCEEDED,
             (
-                f"the pods of {workload.title} need {max(waits)[0]:,} seconds to become ready, but "
-                f"progressDeadlineSeconds is {deadline:,}: kubectl rollout status fails with "
-                "ProgressDeadlineExceeded",
+                f"the pods of {workload.title} need {longest:,} seconds to become ready"
+                f"{creation}, but progressDeadlineSeconds is {deadline:,}: kubectl rollout status "
+                "fails with ProgressDeadlineExceeded",
             ),
             "raise progressDeadlineSeconds",
             triggers=(f"container {name}" for name in slow),

@@ -58,6 +58,7 @@ from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
+from wavetank.model.kubelet.durations import SLOWEST_START
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.outcome import ANSWERED, Requested
 
@@ -160,6 +161,8 @@ def _find_failing_runs(
         warm_up=WARM_UP_ROUNDS,
         max_user_operations=1,
         endpoint_lag=DEFAULT_ENDPOINT_LAG,
+        durations=SLOWEST_START,
+        precise_kubelet=True,
         behaviours=FrozenMap(
             dict.fromkeys((*images, *map(next_rollout_image, images)), DEFAULT_CONTAINER_BEHAVIOUR)
         ),

@@ -26,7 +26,7 @@ from wavetank.model.kubelet.probes import (
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
 from wavetank.model.machines.container_timeline import OOM_KILLED
-from wavetank.model.machines.listening import is_responsive
+from wavetank.model.machines.listening import has_open_ports, is_responsive
 from wavetank.model.machines.machine import Sandbox
 from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
 from wavetank.report.explanation.history import History, Step
@@ -102,11 +102,10 @@ class _ContainerExplainer:
             return self._failed_probe(run.stopped_for, run)
         if run.state != "running":
             is_new = run.exit_code is None
-            return (
-                self._cause(CauseKind.STARTING, "has not started yet")
-                if is_new
-                else self.explain_exit()
-            )
+            text = "has not started yet"
+            if run.starts_at is not None:
+                text += f": its container is being created, for another {run.starts_at - self._now} s"
+            return self._cause(CauseKind.STARTING, text) if is_new else self.explain_exit()
         key, history = key_of(self._pod), self._history
         index = history.last_step(lambda s: s.action in (LoseReadiness(key), BecomeReady(key)))
         step = None if index is None else history.steps[index]
@@ -143,9 +142,12 @@ class _ContainerExplainer:
         run, behaviour, probe = self._run, self._behaviour, self._container.readiness_probe
         age = self._now - (run.started_at or 0)
         if len(run.answers) > 1 and self._now >= run.answers[1]:
-            text = f"stopped responding {behaviour.hangs_after} s after its start"
-            if self._container.liveness_probe is None:
+            verb = "stopped responding" if has_open_ports(run, self._now) else "closed its ports"
+            text = f"{verb} {run.answers[1] - (run.started_at or 0)} s after its start"
+            if (liveness := self._container.liveness_probe) is None:
                 text += ", and has no liveness probe to restart it"
+            elif liveness.rest.get("tcpSocket") and run.is_precise and has_open_ports(run, self._now):
+                text += ", and its tcpSocket liveness probe still connects"
             return self._cause(CauseKind.HUNG, text, "livenessProbe")
         if probe and run.behaviour and not probe_succeeds(probe, self._container, run):
             text = f"fails its readiness probe: {self._why_probe_fails(probe, run)}"
@@ -254,7 +256,9 @@ class _ContainerExplainer:
         if behaviour.hangs_after is not None and (is_covered or not is_slow):
             return f"it stops responding {behaviour.hangs_after} s after its start"
         if is_slow:
-            return f"it needs {behaviour.opens_after} s to listen, too long for {settings}"
+            may_fit = behaviour.opens_after < delay + period * probe.failure_threshold
+            phases = " at some phases of the probe's timer" if may_fit else ""
+            return f"it needs {behaviour.opens_after} s to listen, too long for {settings}{phases}"
         return f"it did not respond, with {settings}"
 
     def _cause(

@@ -170,7 +170,13 @@ def _explain_stale_route(history: History, pod: Pod, entry: str) -> Iterator[Cau
     else:
         return
     late = f", and endpoint changes take {lag} s to arrive" if lag else ""
-    text = f"stopped while {router} still routed to it: {why}{late}"
+    current = sandbox_of(plane, pod)
+    is_closed = current and any(
+        run.state == "running" and run.behaviour and run.behaviour.accepts_after_sigterm is False
+        for run in current.containers
+    )
+    stopped = "closed its port at SIGTERM" if is_closed else "stopped"
+    text = f"{stopped} while {router} still routed to it: {why}{late}"
     yield pod_cause(CauseKind.STALE_ROUTE, before, pod, text, field)
 
 

@@ -55,6 +55,8 @@ MIN_SLEEP_SECONDS, SLEEP_MARGIN_SECONDS, SHUTDOWN_SECONDS = 5, 3, 25
 
 GUESSED_PORT = 8080
 
+HTTP_PROBE_CAVEAT = "replace / by the server's health path, or use exec if it does not speak HTTP"
+
 HUNG_INTERVALS = 10
 """A run that outlasts this many intervals of its schedule stands for a Job that hangs."""
 
@@ -97,6 +99,8 @@ class Target:
         name, own = _TAG.sub("", image), self.behaviours.get(image, Behaviour())
         versions = [own, *(v for k, v in self.behaviours.items() if _TAG.sub("", k) == name)]
         demands = ("opens_after", "answers_in", "memory", "leaks")
+        hangs = (v.hangs_after for v in versions if v.hangs_after is not None)
+        own = evolve(own, hangs_after=min(hangs, default=None))
         return evolve(own, **{key: max(getattr(v, key) for v in versions) for key in demands})
 
     def servers(self) -> list[tuple[str, Container, Behaviour]]:
@@ -166,19 +170,31 @@ def _probe_handler(target: Target, container: Container, behaviour: Behaviour) -
 def _new_probes(target: Target, name: str, text: str) -> Proposal:
     edits, caveat = [], ""
     for path, each, behaviour in target.servers():
-        if getattr(each, f"{name}_probe") is not None:
+        present, hangs = getattr(each, f"{name}_probe"), behaviour.hangs_after is not None
+        if present is not None:
+            if hangs and (address := present.rest.get("tcpSocket")):
+                edits.append(target.edit(f"{path}.{name}Probe.httpGet", _http_get(address)))
+                edits.append(target.edit(f"{path}.{name}Probe.tcpSocket", None))
+                text, caveat = f"httpGet instead of tcpSocket in the {name}Probe", HTTP_PROBE_CAVEAT
             continue
         if (probe := _probe_handler(target, each, behaviour)) is None:
             probe = {"tcpSocket": {"port": GUESSED_PORT}}
             caveat = (
                 f"{each.name} declares no port: replace {GUESSED_PORT} by the one that it opens"
             )
+        if hangs and "tcpSocket" in probe:
+            probe, caveat = {"httpGet": _http_get(probe["tcpSocket"])}, caveat or HTTP_PROBE_CAVEAT
         if behaviour.answers_in:
             probe["timeoutSeconds"] = behaviour.answers_in + 1
         if name == "liveness" and (startup := _startup_seconds(target, behaviour)):
             probe["initialDelaySeconds"] = startup
         edits.append(target.edit(f"{path}.{name}Probe", probe))
     return Proposal(text, tuple(edits), caveat)
+
+
+def _http_get(tcp_socket: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a request to the same port. A connection alone succeeds while the process hangs."""
+    return {"path": "/", "port": tcp_socket["port"]}
 
 
 def _startup_seconds(target: Target, behaviour: Behaviour) -> int:
