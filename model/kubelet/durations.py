@@ -10,7 +10,13 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, EARLY_PHASE, LATE_PHASE, Behaviour, Durations
+from wavetank.model.machines.behaviour import (
+    ANY_WORKLOAD,
+    EARLY_PHASE,
+    LATE_PHASE,
+    Behaviour,
+    Durations,
+)
 from wavetank.model.machines.container import (
     EXIT_CODES_ANNOTATION,
     NEVER_EXITS,

@@ -12,7 +12,13 @@ from __future__ import annotations
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.durations import startup_limits
-from wavetank.model.kubelet.probes import LIVENESS, READINESS, STARTUP, post_start_end, startup_probe
+from wavetank.model.kubelet.probes import (
+    LIVENESS,
+    READINESS,
+    STARTUP,
+    post_start_end,
+    startup_probe,
+)
 from wavetank.model.machines.behaviour import LATE_PHASE, USUAL_PHASE, Durations
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.semantic_types import Moment

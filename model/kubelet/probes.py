@@ -59,7 +59,8 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     started_up, startup = began, startup_probe(container)
     if startup is not None:
         when, succeeded = next(
-            probe_transitions(startup, container, run, timers.get(STARTUP, began), began), (None, None)
+            probe_transitions(startup, container, run, timers.get(STARTUP, began), began),
+            (None, None),
         )
         if when is None or now < when:
             return ProbeResult(False, "", when, AWAITING_STARTUP_PROBE)

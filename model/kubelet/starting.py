@@ -31,8 +31,17 @@ from wavetank.model.kubelet.containers import (
     remaining_backoff_seconds,
     should_start_container,
 )
-from wavetank.model.kubelet.durations import behaviour_from_durations, creation_seconds, durations_of_pod
-from wavetank.model.kubelet.hooks import POST_START, config_for_hooks, hook_seconds, pre_stop_seconds
+from wavetank.model.kubelet.durations import (
+    behaviour_from_durations,
+    creation_seconds,
+    durations_of_pod,
+)
+from wavetank.model.kubelet.hooks import (
+    POST_START,
+    config_for_hooks,
+    hook_seconds,
+    pre_stop_seconds,
+)
 from wavetank.model.kubelet.probe_timers import probe_timers
 from wavetank.model.kubelet.references import (
     ResolvedReferences,
@@ -110,7 +119,7 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | N
             )
             starts_at = run.starts_at
             if starts_at is None:
-                is_first = not has_started_container(current)
+                is_first = all(each.started_at is None for each in (*runs, *current.containers))
                 starts_at = view.now + creation_seconds(machine, pod, view.now, is_first=is_first)
             if blocked_by or wait:
                 waits.append(wait or BACK_OFF_PERIOD)
@@ -216,7 +225,10 @@ def new_sandbox(machine: Machine, pod: Pod, now: int) -> Sandbox:
     restart_counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
     runs = (
         ContainerRun(
-            c.name, stage, restarts=restart_counts.get(c.name, 0), is_precise=machine.precise_kubelet
+            c.name,
+            stage,
+            restarts=restart_counts.get(c.name, 0),
+            is_precise=machine.precise_kubelet,
         )
         for c, stage in stages
     )

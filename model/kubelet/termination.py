@@ -22,7 +22,11 @@ from wavetank.model.client.effects import Effect, Reconciled
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import pre_stop_seconds
-from wavetank.model.kubelet.probe_manager import record_probe_results, results_despite_exits, seconds_until_probe_changes
+from wavetank.model.kubelet.probe_manager import (
+    record_probe_results,
+    results_despite_exits,
+    seconds_until_probe_changes,
+)
 from wavetank.model.kubelet.starting import container_named, new_sandbox
 from wavetank.model.kubelet.static_pods import has_no_mirror, pod_for_status_write
 from wavetank.model.kubelet.status import (
@@ -225,7 +229,9 @@ def advance_pod_shutdown(
     if (is_probed and not is_unnoticed) or not (sandbox.is_known and is_deleting(pod)):
         yield from report_pod_status(pod, sandbox)
     waits = [each.next_change - now for each in exited if each.ready and each.next_change]
-    return Reconciled(min((deadline - now, *waits, *seconds_until_probe_changes(pod, sandbox, now))))
+    return Reconciled(
+        min((deadline - now, *waits, *seconds_until_probe_changes(pod, sandbox, now)))
+    )
 
 
 def _pre_stop_seconds(pod: Pod, run: ContainerRun) -> int:

@@ -14,7 +14,12 @@ from attrs import evolve
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.traces.objects_read import Reads, recording_reads
+from wavetank.core.traces.objects_read import (
+    REQUEST_QUERY,
+    Reads,
+    listening_to_queries,
+    recording_reads,
+)
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.kind_names import QueryError
 from wavetank.stateful import ClusterMachine, KubeMachine
@@ -22,6 +27,7 @@ from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
+from wavetank.stateful.options.closing_servers import ClosingServerWatch
 from wavetank.stateful.options.mistakes import check_function
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.options.shadowed import is_shadowed, read_option
@@ -42,6 +48,7 @@ class SimulationFactory(ExitStack):
         self._name, self._title = getattr(item, "originalname", "test"), item.name
         self.machines: list[ClusterMachine[Any]] = []
         self._reads: dict[str, Reads] = {}
+        self._is_trial = is_trial
         if not is_trial:
             item.stash[_FACTORY_KEY] = self
 
@@ -78,6 +85,9 @@ class SimulationFactory(ExitStack):
         self.machines.append(instance)
         for name in {self._name, CLAIM_CODE_NAME, *instance.own_names()} - self._reads.keys():
             self._reads[name] = self.enter_context(recording_reads(name))
+        space = instance._wavetank.setup.assumptions
+        if not self._is_trial and space is not None and any(space.undeclared_servers()):
+            self.enter_context(listening_to_queries(ClosingServerWatch(instance), (REQUEST_QUERY,)))
         initialize_without_hypothesis(instance)
         return instance
 

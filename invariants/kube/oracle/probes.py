@@ -192,7 +192,9 @@ def _probe_transitions(
         in_a_row = in_a_row + 1 if succeeded is previous else 1
         previous = succeeded
         still_needed = (probe.successes if succeeded else probe.failures) - in_a_row
-        is_steady = when >= settled and (seconds >= probe.period or (when - base) % probe.period == 0)
+        is_steady = when >= settled and (
+            seconds >= probe.period or (when - base) % probe.period == 0
+        )
         if succeeded is not result and (still_needed <= 0 or is_steady):  # later probes agree
             result = succeeded
             yield when + max(still_needed, 0) * max(probe.period, seconds) + seconds, succeeded

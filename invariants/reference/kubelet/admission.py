@@ -213,7 +213,9 @@ def _pods_holding_capacity(machine: Machine) -> list[Sandbox]:
         if pod.metadata.uid not in machine.pods
     ]
     return admitted + [
-        each for each in machine.pods.values() if each.containers and each.state != "stopped" and each.removed_at is None
+        each
+        for each in machine.pods.values()
+        if each.containers and each.state != "stopped" and each.removed_at is None
     ]
 
 

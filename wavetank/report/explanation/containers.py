@@ -104,7 +104,9 @@ class _ContainerExplainer:
             is_new = run.exit_code is None
             text = "has not started yet"
             if run.starts_at is not None:
-                text += f": its container is being created, for another {run.starts_at - self._now} s"
+                text += (
+                    f": its container is being created, for another {run.starts_at - self._now} s"
+                )
             return self._cause(CauseKind.STARTING, text) if is_new else self.explain_exit()
         key, history = key_of(self._pod), self._history
         index = history.last_step(lambda s: s.action in (LoseReadiness(key), BecomeReady(key)))
@@ -146,7 +148,9 @@ class _ContainerExplainer:
             text = f"{verb} {run.answers[1] - (run.started_at or 0)} s after its start"
             if (liveness := self._container.liveness_probe) is None:
                 text += ", and has no liveness probe to restart it"
-            elif liveness.rest.get("tcpSocket") and run.is_precise and has_open_ports(run, self._now):
+            elif (
+                liveness.rest.get("tcpSocket") and run.is_precise and has_open_ports(run, self._now)
+            ):
                 text += ", and its tcpSocket liveness probe still connects"
             return self._cause(CauseKind.HUNG, text, "livenessProbe")
         if probe and run.behaviour and not probe_succeeds(probe, self._container, run):

@@ -16,11 +16,14 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.startup_times import observed_startup_seconds
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
-from wavetank.model.machines.behaviour import ANY_WORKLOAD
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
 from wavetank.search.assumptions.durations import (
+    ACCEPTS_AFTER_SIGTERM,
     CLUSTER_DURATIONS,
+    KUBELET_DURATIONS,
     MAX_SECONDS,
     SHUTDOWN,
+    STARTUP,
     Range,
     duration_ranges,
 )
@@ -38,11 +41,13 @@ class Assumptions:
     - ``longest``: the durations that are at their upper end.
     - ``placement``: the label of a packed placement, or "" for the scheduler's own choice.
     - ``seconds``: exact values instead, by a duration's name or by ``name namespace/workload``.
+    - ``closes_ports``: servers close their ports at SIGTERM, unless the test declares otherwise.
     """
 
     longest: tuple[str, ...] = ()
     placement: str = ""
     seconds: FrozenMap[str, int] = FrozenMap()
+    closes_ports: bool = False
 
     def words(self) -> tuple[str, ...]:
         """Return the assumptions as stored text, such as ``startup=longest``."""
@@ -50,23 +55,28 @@ class Assumptions:
             *(f"{name}=longest" for name in self.longest),
             *(f"{name}={seconds}" for name, seconds in self.seconds.items()),
             *([f"{PLACEMENT}={self.placement}"] if self.placement else ()),
+            *([f"{ACCEPTS_AFTER_SIGTERM}=false"] if self.closes_ports else ()),
         )
 
     @classmethod
     def from_words(cls, words: Sequence[str]) -> Assumptions:
         """Return the assumptions of :meth:`words`."""
         values = {name: value for name, _, value in (each.partition("=") for each in words)}
-        placement = values.pop(PLACEMENT, "")
+        placement, closes = values.pop(PLACEMENT, ""), bool(values.pop(ACCEPTS_AFTER_SIGTERM, ""))
         seconds = {name: int(value) for name, value in values.items() if value.isdecimal()}
         return cls(
-            tuple(name for name in values if name not in seconds), placement, FrozenMap(seconds)
+            tuple(name for name in values if name not in seconds),
+            placement,
+            FrozenMap(seconds),
+            closes,
         )
 
     def simpler(self) -> Iterator[Assumptions]:
         """Yield the assumptions with one of them left out."""
         if self.placement:
             yield evolve(self, placement="")
-        for name in self.longest:
+        # A failure that either would explain keeps what the application does.
+        for name in sorted(self.longest, key=lambda name: name not in KUBELET_DURATIONS):
             yield evolve(self, longest=tuple(each for each in self.longest if each != name))
 
 
@@ -79,6 +89,7 @@ class AssumptionSpace:
     - ``config``: the cluster, before ``restrict`` applies a machine's limits and its warm-up.
     - ``durations``, ``vary``: the machine's options.
     - ``warm_ups``: where ``restrict`` keeps its fair rounds, so that they are taken only once.
+    - ``is_plain``: the cluster is that of a plain test.
     """
 
     def __init__(
@@ -89,6 +100,8 @@ class AssumptionSpace:
         durations: Any,
         vary: Any,
         warm_ups: WarmUps | None = None,
+        *,
+        is_plain: bool = False,
     ) -> None:
         self._warm_ups = warm_ups or WarmUps(model)
         self._model, self.config, self._restrict = model, config, restrict
@@ -98,7 +111,7 @@ class AssumptionSpace:
         self._has_proxies = cluster.endpoint_lag is not None
         observed = observed_startup_seconds(cluster.running) if cluster.running else {}
         longest = {"/".join(workload): most for workload, (_, most) in observed.items()}
-        self.ranges = duration_ranges(cluster, durations, longest)
+        self.ranges = duration_ranges(cluster, durations, longest, is_plain=is_plain)
 
     def of_slice(
         self, placed: Any, unplaced: Any, workloads: Collection[str], warm_up: int
@@ -137,12 +150,28 @@ class AssumptionSpace:
         """Return the assumptions to try after the luckiest.
 
         A slow start lengthens outages. Late endpoints lose most requests if pods stop at once, but
-        a slow shutdown delays their replacements, so both ends of the shutdown are tried.
+        a slow shutdown delays their replacements, so both ends of the shutdown are tried. A slow
+        creation and late probes only add to a slow start, so they need no run of their own.
         """
         varying = self.ranges.varying() if DURATIONS in self.vary else ()
         slow = tuple(name for name in varying if name != SHUTDOWN)
         timings = [each for each in dict.fromkeys((slow, varying)) if each]
         return [*map(Assumptions, timings), *(Assumptions(slow, each) for each in self.placements)]
+
+    def undeclared_servers(self) -> tuple[list[str], list[str]]:
+        """Return the workloads and the images that outlive SIGTERM, and may or may not accept."""
+        ranges, cluster = self.ranges, cluster_config(self.config)
+        assert cluster is not None
+        workloads = [
+            key
+            for key, name, possible in ranges
+            if name == SHUTDOWN
+            and possible.most
+            and (possible.is_declared or DURATIONS in self.vary)
+            if STARTUP in ranges.by_workload[key] and key not in ranges.scripted
+            if ranges.setting(key, ACCEPTS_AFTER_SIGTERM) is None
+        ]
+        return workloads, [image for image, each in cluster.behaviours.items() if may_close(each)]
 
     def seconds(self, assumptions: Assumptions, key: str, name: str, possible: Range) -> int:
         """Return a workload's duration. If durations are not varied, a declared one is longest."""
@@ -170,7 +199,22 @@ class AssumptionSpace:
         labels = get_close_matches(label, self.placements, n=1, cutoff=0) if label else ()
         config = self.placements[labels[0]].config if labels else self.config
         is_varied = DURATIONS in self.vary and assumptions != LUCKIEST
-        fields = self.ranges.config_fields(partial(self.seconds, assumptions), is_varied=is_varied)
+        pick, accepts = (
+            partial(self.seconds, assumptions),
+            False if assumptions.closes_ports else None,
+        )
+        fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
+        cluster = cluster_config(config)
+        assert cluster is not None
+        if fields or cluster.scripts_containers:
+            fields["precise_kubelet"] = True
+        if assumptions.closes_ports:
+            closing = {
+                image: evolve(each, accepts_after_sigterm=False)
+                for image, each in cluster.behaviours.items()
+                if may_close(each)
+            }
+            fields["behaviours"] = cluster.behaviours.update(closing)
         if self._has_proxies:
             fields.setdefault("endpoint_lag", 0)
         if "durations" not in fields:
@@ -188,11 +232,21 @@ class AssumptionSpace:
 
     def describe_durations(self, assumptions: Assumptions) -> str:
         """Return the durations of one run, such as ``start-up 30 s, shutdown 0 s``."""
-        return ", ".join(self.ranges.describe(lambda *of: f"{self.seconds(assumptions, *of)} s"))
+
+        def assumed(key: str, name: str, possible: Range) -> Range:
+            seconds = self.seconds(assumptions, key, name, possible)
+            return Range(seconds, seconds)
+
+        return ", ".join(self.ranges.describe(assumed))
 
     def describe_ranges(self) -> str:
         """Return the ranges, such as ``start-up 0 to 30 s, shutdown 0 to 30 s``."""
-        return ", ".join(self.ranges.describe(lambda key, name, possible: str(possible)))
+        return ", ".join(self.ranges.describe(lambda key, name, possible: possible))
+
+
+def may_close(behaviour: Behaviour) -> bool:
+    """Return whether a container shuts down slowly, without saying if it accepts meanwhile."""
+    return bool(behaviour.stops_in) and behaviour.accepts_after_sigterm is None
 
 
 def _parse_vary(vary: Any) -> tuple[str, ...]:

@@ -1,14 +1,14 @@
-"""The ranges of start-up, shutdown, a Job's run and the propagation of endpoints.
+"""The ranges of a container's creation, start-up and shutdown, a Job's run and routing delays.
 
 A range comes from the ``durations`` option, or else from the cluster's objects, or is a default.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.api.meta import controller_of, key_of
@@ -17,8 +17,19 @@ from wavetank.model.cluster.config import MAX_ENDPOINT_LAG, KubeConfig
 from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.durations import startup_limits
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, Durations
+from wavetank.model.kubelet.durations import (
+    MAX_CREATION_SECONDS,
+    USUAL_CREATION_SECONDS,
+    startup_limits,
+)
+from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.machines.behaviour import (
+    ANY_WORKLOAD,
+    PROBE_PHASES,
+    USUAL_PHASE,
+    Behaviour,
+    Durations,
+)
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,
     MIN_HEALTH_CHECK_SECONDS,
@@ -26,7 +37,13 @@ from wavetank.model.services.load_balancer import (
 )
 
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
-LOAD_BALANCER = "load_balancer"
+LOAD_BALANCER, CREATION = "load_balancer", "creation"
+
+PROBE_PHASE = "probe_phase"
+"""Varies like a duration. Its values are positions in ``PROBE_PHASES``: 0 is early and 1 late."""
+
+KUBELET_DURATIONS = (CREATION, PROBE_PHASE)
+"""The durations that apply to any pod, even if its image has a ``Behaviour``."""
 
 CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER)
 """The durations that belong to no workload."""
@@ -37,6 +54,8 @@ DEFAULT_MAX_SECONDS = {
     RUN: 900,
     ENDPOINTS: DEFAULT_ENDPOINT_LAG,
     LOAD_BALANCER: MAX_HEALTH_CHECK_SECONDS,
+    CREATION: MAX_CREATION_SECONDS,
+    PROBE_PHASE: 1,
 }
 """The upper end of each default range. The lower end is 0."""
 
@@ -92,10 +111,10 @@ class DurationRanges:
         if self.load_balancer is not None:
             yield ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer
 
-    def setting(self, key: str, name: str) -> Any:
-        """Return what is declared for a workload, or else for all of them, or else None."""
+    def setting(self, key: str, name: str, default: Any = None) -> Any:
+        """Return what is declared for a workload, or else for all of them, or else ``default``."""
         shared = self.settings.get(ANY_WORKLOAD, {})
-        return self.settings.get(key, {}).get(name, shared.get(name))
+        return self.settings.get(key, {}).get(name, shared.get(name, default))
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations whose range has more than one value."""
@@ -103,23 +122,32 @@ class DurationRanges:
         return tuple(name for name in DEFAULT_MAX_SECONDS if name in found)
 
     def config_fields(
-        self, pick: Callable[[str, str, Range], int], *, is_varied: bool
+        self,
+        pick: Callable[[str, str, Range], int],
+        *,
+        is_varied: bool,
+        accepts: bool | None = None,
     ) -> dict[str, Any]:
         """Return the ``KubeConfig`` fields for the seconds of ``pick(key, name, range)``.
 
         Probes' delays count if the durations are varied in this run, or a start-up is declared.
+        ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
         """
+        phases = self.by_workload[ANY_WORKLOAD][PROBE_PHASE]
         durations = {
             key: Durations(
-                **{name: pick(key, name, each) for name, each in own.items()},
+                **{
+                    name: pick(key, name, each) for name, each in own.items() if name != PROBE_PHASE
+                },
+                probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
                 obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
-                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM),
+                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM, accepts),
             )
             for key, own in self.by_workload.items()
         }
         takes_time = any(
-            each.startup or each.shutdown or each.run or each.obeys_probe_delays
+            evolve(each, fits_probes=False, accepts_after_sigterm=None) != Durations()
             for each in durations.values()
         )
         lag = self.endpoints and pick(ANY_WORKLOAD, ENDPOINTS, self.endpoints)
@@ -130,21 +158,27 @@ class DurationRanges:
             fields["load_balancer_lag"] = (min(least, most), most)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
-    def describe(self, show: Callable[[str, str, Range], str]) -> Iterator[str]:
+    def describe(self, show: Callable[[str, str, Range], Range]) -> Iterator[str]:
         """Yield a phrase for each duration, such as ``start-up 0 to 30 s (web 60 s)``."""
+
+        def shown(name: str) -> dict[str, Range]:
+            present = self._of_present_workloads().items()
+            return {key: show(key, name, own[name]) for key, own in present if name in own}
+
+        def is_above_zero(name: str) -> bool:
+            return any(each.most for each in shown(name).values())
+
         titles = {STARTUP: "start-up", SHUTDOWN: "shutdown", RUN: "a Job's run"}
         for name, title in titles.items():
-            groups: dict[str, list[str]] = {}
-            for key, own in self._of_present_workloads().items():
-                if name in own:
-                    groups.setdefault(show(key, name, own[name]), []).append(short_name(key))
-            if ordered := sorted(groups.items(), key=lambda each: -len(each[1])):
-                others = "; ".join(f"{', '.join(names)} {text}" for text, names in ordered[1:])
-                yield f"{title} {ordered[0][0]}{f' ({others})' if others else ''}"
+            yield from _phrase(title, shown(name))
         if self.endpoints is not None:
             yield f"endpoint propagation {show(ANY_WORKLOAD, ENDPOINTS, self.endpoints)}"
         if self.load_balancer is not None:
             yield f"load balancer {show(ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer)}"
+        if is_above_zero(CREATION):
+            yield from _phrase("container creation", shown(CREATION))
+        if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
+            yield from _phrase("probe phase", shown(PROBE_PHASE), _phase_names)
         if names := ", ".join(map(short_name, self.scripted)):
             yield f"except that a Behaviour decides for the first image of {names}"
 
@@ -159,29 +193,60 @@ class DurationRanges:
         return present | {ANY_WORKLOAD: later} if present else self.by_workload
 
 
+def _phrase(
+    title: str, ranges: Mapping[str, Range], text_of: Callable[[Range], str] = str
+) -> Iterator[str]:
+    """Yield the most common range, with the workloads that have another; nothing for no ranges."""
+    groups: dict[str, list[str]] = {}
+    for key, each in ranges.items():
+        groups.setdefault(text_of(each), []).append(short_name(key))
+    if ordered := sorted(groups.items(), key=lambda each: -len(each[1])):
+        others = "; ".join(f"{', '.join(names)} {text}" for text, names in ordered[1:])
+        yield f"{title} {ordered[0][0]}{f' ({others})' if others else ''}"
+
+
+def _phase_names(phases: Range) -> str:
+    return " and ".join(PROBE_PHASES[phases.least : phases.most + 1])
+
+
 def short_name(key: str) -> str:
     """Return a workload's key without the default namespace."""
     return key.removeprefix("default/")
 
 
 def duration_ranges(
-    config: KubeConfig, option: Any, observed: Mapping[str, int] = FrozenMap()
+    config: KubeConfig,
+    option: Any,
+    observed: Mapping[str, int] = FrozenMap(),
+    *,
+    is_plain: bool = False,
 ) -> DurationRanges:
     """Return a cluster's ranges, given the ``durations`` option. Raises ``BadInput``.
 
-    ``observed`` has the longest start-up that a dump shows for each workload.
+    ``observed`` has the longest start-up that a dump shows for each workload. A plain test that
+    declares any time has the usual creation and probe phase, since it cannot try their ranges.
     """
     objects = (*(config.running or () if config.is_imported else config.objects), *config.edits)
     # Workloads of different kinds may have the same key, and then share their ranges.
     workloads: dict[str, dict[str, Any]] = {}
+    probed = set()
     for each in objects:
         if each.kind in _WORKLOAD_KINDS and not _is_owned_by_workload(each):
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
+            probed |= {key_of(each)} if _has_probes(each) else set()
     declared, of_cluster = _parse_option(option, workloads)
     endpoints, load_balancer = map(of_cluster.get, CLUSTER_DURATIONS)
     settings = _parse_settings(option, workloads)
     shared = declared.get(ANY_WORKLOAD, {})
-    defaults = {name: Range(0, DEFAULT_MAX_SECONDS[name]) for name in (STARTUP, SHUTDOWN, RUN)}
+    defaults = {
+        name: Range(0, DEFAULT_MAX_SECONDS[name])
+        for name in DEFAULT_MAX_SECONDS
+        if name not in CLUSTER_DURATIONS
+    }
+    if is_plain and _declares_time(config, (of_cluster, *declared.values())):
+        usual = PROBE_PHASES.index(USUAL_PHASE)
+        defaults[CREATION] = Range(USUAL_CREATION_SECONDS, USUAL_CREATION_SECONDS)
+        defaults[PROBE_PHASE] = Range(usual, usual)
     ranges = {ANY_WORKLOAD: defaults | shared}
     scripted = []
     for key, by_kind in sorted(workloads.items()):
@@ -196,10 +261,16 @@ def duration_ranges(
                 f"durations: the image of {short_name(key)} has a Behaviour; "
                 f"set {ACCEPTS_AFTER_SIGTERM} there"
             )
-        for name in declared.get(key, {}).keys() - (() if is_scripted else own.keys()):
+        for name in declared.get(key, {}).keys() - {
+            *KUBELET_DURATIONS,
+            *(() if is_scripted else own),
+        }:
             why = f"it is a {workload.kind}" if own else "its readiness depends on its other pods"
             why = "its image has a Behaviour; set the duration there" if is_scripted else why
             raise BadInput(f"durations: {short_name(key)} takes no {name!r}, because {why}")
+        own |= {
+            name: defaults[name] for name in (KUBELET_DURATIONS if key in probed else (CREATION,))
+        }
         ranges[key] = own | {name: shared[name] for name in shared if name in own}
         ranges[key] |= declared.get(key, {})
     if endpoints is None and config.endpoint_lag is not None:
@@ -213,6 +284,25 @@ def duration_ranges(
         is_timed = endpoints and endpoints.is_declared and endpoints.most
         load_balancer = Range(MIN_HEALTH_CHECK_SECONDS if is_timed else 0, MAX_HEALTH_CHECK_SECONDS)
     return DurationRanges(ranges, endpoints, tuple(scripted), load_balancer, settings=settings)
+
+
+def _declares_time(config: KubeConfig, declared: Iterable[Mapping[str, Range]]) -> bool:
+    """Return whether the option, the configuration or a behaviour lets something take time."""
+    in_option = any(each.most for own in declared for each in own.values())
+    in_config = config.endpoint_lag or any(map(_takes_time, config.behaviours.values()))
+    return in_option or bool(in_config and not config.durations)
+
+
+def _takes_time(behaviour: Behaviour) -> bool:
+    moments = behaviour.hangs_after, behaviour.closes_after, behaviour.ends_after
+    seconds = behaviour.opens_after, behaviour.answers_in, behaviour.hook_takes
+    return any((*moments, *seconds)) or behaviour.stops_in != 0
+
+
+def _has_probes(workload: Any) -> bool:
+    spec = _pod_spec(workload)
+    containers = (*spec.init_containers, *spec.containers)
+    return any(c.readiness_probe or c.liveness_probe or startup_probe(c) for c in containers)
 
 
 def _is_owned_by_workload(obj: Any) -> bool:
@@ -261,7 +351,8 @@ def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> 
     if workload.kind in ("Job", "CronJob") and (job := _job_spec(workload)).active_deadline_seconds:
         waves = -(-(job.completions or 1) // (job.parallelism or 1))
         deadlines.append(job.active_deadline_seconds // waves)
-    run = min((DEFAULT_MAX_SECONDS[RUN], *(max(n - 1, 0) for n in deadlines if n is not None)))
+    margin = 1 + MAX_CREATION_SECONDS + len(spec.init_containers)
+    run = min((DEFAULT_MAX_SECONDS[RUN], *(max(n - margin, 0) for n in deadlines if n is not None)))
     return {RUN: Range(0, run), SHUTDOWN: Range(0, shutdown)}
 
 
@@ -331,8 +422,16 @@ def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
     if name not in DEFAULT_MAX_SECONDS:
         raise BadInput(
             f"durations: {workload}unknown duration {name!r}"
-            f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected startup, shutdown or run"
+            f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected creation, startup, "
+            "shutdown or run"
         )
+    if name == PROBE_PHASE:
+        if value not in PROBE_PHASES:
+            expected = ", ".join(map(repr, PROBE_PHASES))
+            raise BadInput(
+                f"durations: {workload}{name}: expected one of {expected}, found {value!r:.60}"
+            )
+        value = PROBE_PHASES.index(value)
     ends = tuple(value) if isinstance(value, tuple | list) else (value, value)
     is_pair = len(ends) == 2 and all(type(each) is int for each in ends)
     limit = MAX_ENDPOINT_LAG if name in CLUSTER_DURATIONS else MAX_SECONDS

@@ -54,6 +54,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
+from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -212,7 +213,8 @@ def _assumption_space(
         return None
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups)
+    is_plain = hasattr(machine, PLAIN_TEST_ATTRIBUTE)
+    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups, is_plain=is_plain)
 
 
 def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+from attrs import evolve
 from hypothesis import settings
 from hypothesis.errors import UnsatisfiedAssumption
 
@@ -20,6 +21,7 @@ from wavetank.search.assumptions.assumptions import (
 from wavetank.search.timelines.search import TimelineCoverage
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.closing_servers import describe_failure_if_closed
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.lineage import search_deeper
 from wavetank.stateful.phases.reduction import search_reduced
@@ -32,6 +34,7 @@ from wavetank.stateful.phases.timelines import (
     search_timelines,
 )
 from wavetank.stateful.statistics import totals_of
+from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 _TITLES = {
     "startup": "slow start-up",
@@ -39,6 +42,8 @@ _TITLES = {
     "run": "long Jobs",
     "endpoints": "late endpoints",
     "load_balancer": "a slow load balancer",
+    "creation": "slow creation",
+    "probe_phase": "late probes",
 }
 
 
@@ -68,11 +73,20 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
     if outcome.failing_timeline is not None or not has_claims_to_vary(type(machine), setup):
         return outcome
     tried: dict[Assumptions, TimelineCoverage | str] = {}
-    for assumptions in setup.assumptions.alternatives():
+    alternatives = setup.assumptions.alternatives()
+    slowest = next((each for each in reversed(alternatives) if not each.placement), LUCKIEST)
+    if slowest == LUCKIEST:
+        _coverage_with_closed_ports(machine, wanted, LUCKIEST)
+    for assumptions in alternatives:
         try:
             machine._wavetank_test.setup_under(assumptions)
         except NotConverged as error:
             tried[assumptions] = f"not tried, because it {error.reason}"
+            continue
+        if assumptions == slowest and (
+            coverage := _coverage_with_closed_ports(machine, wanted, slowest)
+        ):
+            tried[assumptions] = coverage
             continue
         search = new_timeline_search(machine, wanted, assumptions)
         if (outcome := play_search(machine, search)).failing_timeline is not None:
@@ -80,6 +94,26 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
         tried[assumptions] = search.coverage()
     totals_of(type(machine), setup).assumptions = tuple(_summary(setup.assumptions, tried))
     return outcome
+
+
+def _coverage_with_closed_ports(
+    machine: Any, wanted: settings, assumptions: Assumptions
+) -> TimelineCoverage | None:
+    """Play the timelines as if servers closed their ports at SIGTERM, and warn if one fails.
+
+    Return None if one does, or if no server is in doubt. A pass also stands for servers that keep
+    accepting, with which only fewer requests fail.
+    """
+    space = machine._wavetank.setup.assumptions
+    workloads, images = space.undeclared_servers()
+    if space.ranges.endpoints is None or not (workloads or images):
+        return None
+    search = new_timeline_search(machine, wanted, evolve(assumptions, closes_ports=True))
+    outcome = play_search(machine, search)
+    if outcome.failure is not None:
+        state = outcome.failure.run.state
+        warn_if_test_passes(machine, describe_failure_if_closed(state, workloads, images))
+    return search.coverage() if outcome.failing_timeline is None else None
 
 
 def _summary(

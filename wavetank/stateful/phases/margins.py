@@ -9,6 +9,7 @@ from hypothesis import settings
 
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import ENDPOINTS
 from wavetank.stateful.execution.script_replay import new_template_machine
@@ -33,14 +34,14 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
     if space is None or outcome is None or outcome.failure is not failure.found:
         return
     add_section(shrunk.error, "Margin", failure_thresholds(failure.machine, outcome, wanted))
-    if isinstance(shrunk.start, Assumptions):
-        add_section(shrunk.error, "Assumed", _assumed(space, shrunk.start, shrunk, test))
+    assumptions = shrunk.start if isinstance(shrunk.start, Assumptions) else LUCKIEST
+    add_section(shrunk.error, "Assumed", _assumed(space, assumptions, shrunk, test))
 
 
 def _assumed(
     space: AssumptionSpace, assumptions: Assumptions, failure: MachineFailure, test: MachineTest
 ) -> Iterator[str]:
-    if assumptions.longest:
+    if assumptions.longest or _may_depend_on_probe_phase(failure.run):
         yield f"{space.describe_durations(assumptions)}; the durations option changes these"
     if placement := space.placements.get(assumptions.placement):
         model, actions = failure.run.model, failure.run.actions
@@ -48,6 +49,16 @@ def _assumed(
         before = Run(model, failure.run.config, test.setup().unchecked)
         before.follow(actions[:last])
         yield from placement.explain(before.state).splitlines()
+
+
+def _may_depend_on_probe_phase(run: Run[Any]) -> bool:
+    """Return whether a container with a known start-up is being restarted, or has been."""
+    machines = control_plane_of(run.state).machines.values()
+    runs = (each for m in machines for sandbox in m.pods.values() for each in sandbox.containers)
+    return any(
+        each.behaviour and each.behaviour.opens_after and (each.stopped_for or each.restarts)
+        for each in runs
+    )
 
 
 def add_pass_margins(test: MachineTest, wanted: settings) -> None:

@@ -14,8 +14,10 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import (
     CLUSTER_DURATIONS,
+    CREATION,
     ENDPOINTS,
     LOAD_BALANCER,
+    PROBE_PHASE,
     RUN,
     SHUTDOWN,
     STARTUP,
@@ -40,6 +42,7 @@ MAX_CORRECTIONS = 3
 _CONDITIONS = {
     STARTUP: "{} starts in under {} s",
     SHUTDOWN: "{} stops in under {} s",
+    CREATION: "the containers of {} are created in under {} s",
     RUN: "{} runs for under {} s",
     ENDPOINTS: "{}endpoint changes reach the proxies in under {} s",
     LOAD_BALANCER: "{}the load balancer drops a node in under {} s",
@@ -89,6 +92,9 @@ def _duration_thresholds(
 ) -> Iterator[str]:
     for name, assumed in space.assumed_seconds(timeline.assumptions).items():
         if not max(assumed.values()) or not _passes(machine, timeline, name, 0):
+            continue
+        if name == PROBE_PHASE:
+            yield "this timeline passes with an early probe phase, but a probe can have any phase"
             continue
         is_shared = name in CLUSTER_DURATIONS
         suspects = [key for key, n in assumed.items() if n and not is_shared][:MAX_SUSPECTS]

@@ -35,12 +35,17 @@ def causes_of(machine: type[Any]) -> set[str]:
 
 def show_pass_warnings(machine: type[Any]) -> None:
     """Warn of each cause, at the user's class or plain test, and forget it."""
-    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
     causes = sorted(causes_of(machine))
     causes_of(machine).clear()
     for cause in causes:
-        file, line = _place_of(machine, function)
-        warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
+        warn_at_test(machine, cause)
+
+
+def warn_at_test(machine: type[Any], cause: str) -> None:
+    """Warn at once, at the user's class or plain test."""
+    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
+    file, line = _place_of(machine, function)
+    warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
 
 
 def _place_of(machine: type[Any], function: Any) -> tuple[str, int]:
