@@ -61,9 +61,8 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     if durations is None or any(each.image in machine.bad_images for each in containers):
         return None
-    stopping = Behaviour(
-        stops_in=durations.shutdown, accepts_after_sigterm=durations.accepts_after_sigterm
-    )
+    startup, shutdown = durations.containers.get(run.name, (durations.startup, durations.shutdown))
+    stopping = Behaviour(stops_in=shutdown, accepts_after_sigterm=durations.accepts_after_sigterm)
     if pod.spec.restart_policy != "Always":
         never_exits = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
         if never_exits or not (durations.run or durations.shutdown):
@@ -71,10 +70,10 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
         ends_after = durations.run or None if run.stage == "main" else None
         return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
     is_timed = (run.started_at or 0) >= durations.startup_from
-    startup = durations.startup if is_timed else 0
+    startup = startup if is_timed else 0
     delays = (_has_probe_delay(each, durations.probe_phase) for each in containers)
     waits_for_probes = is_timed and durations.obeys_probe_delays and any(delays)
-    is_instant = not (startup or durations.shutdown or waits_for_probes)
+    is_instant = not ((is_timed and durations.startup) or durations.shutdown or waits_for_probes)
     if is_instant and _has_equal_pre_stop_hooks(pod):
         return None
     if durations.fits_probes:

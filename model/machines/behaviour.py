@@ -13,6 +13,7 @@ from attrs import field
 from attrs.validators import in_
 
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
@@ -94,8 +95,9 @@ class Durations:
     - ``fits_probes``: ``startup`` is shortened to what the startup and liveness probes allow.
     - ``obeys_probe_delays``: readiness waits for ``initialDelaySeconds`` even if ``startup`` is 0.
     - ``accepts_after_sigterm``: as in :class:`Behaviour`.
+    - ``containers``: by name, the start-up and shutdown of containers that are quicker.
 
-    The last two fields also apply to an image that has a ``Behaviour``.
+    These two fields also apply to an image that has a ``Behaviour``.
 
     - ``creation``: from a pod's admission until its first container starts. If it is not 0, each
       later start or restart takes one second.
@@ -111,3 +113,4 @@ class Durations:
     accepts_after_sigterm: bool | None = None
     creation: int = field(default=0, validator=_validate_nonnegative_seconds)
     probe_phase: str = field(default=EARLY_PHASE, validator=in_(PROBE_PHASES))
+    containers: FrozenMap[str, tuple[int, int]] = FrozenMap()

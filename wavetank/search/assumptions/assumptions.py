@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from difflib import get_close_matches
 from functools import cached_property, partial
@@ -33,6 +34,8 @@ DURATIONS, PLACEMENT = "durations", "placement"
 VARIABLE = (DURATIONS, PLACEMENT)
 """What a machine's ``vary`` option can list."""
 
+_ENDS = {0: "shortest", MAX_SECONDS: "longest"}
+
 
 @frozen
 class Assumptions:
@@ -42,18 +45,22 @@ class Assumptions:
     - ``placement``: the label of a packed placement, or "" for the scheduler's own choice.
     - ``seconds``: exact values instead, by a duration's name or by ``name namespace/workload``.
     - ``closes_ports``: servers close their ports at SIGTERM, unless the test declares otherwise.
+    - ``chosen``: values within the ranges, by a duration's name and the key of a workload or a
+      container. A value outside its range stands for the nearer end.
     """
 
     longest: tuple[str, ...] = ()
     placement: str = ""
     seconds: FrozenMap[str, int] = FrozenMap()
     closes_ports: bool = False
+    chosen: FrozenMap[str, int] = FrozenMap()
 
     def words(self) -> tuple[str, ...]:
         """Return the assumptions as stored text, such as ``startup=longest``."""
         return (
             *(f"{name}=longest" for name in self.longest),
             *(f"{name}={seconds}" for name, seconds in self.seconds.items()),
+            *(f"{name}={_ENDS.get(n, f'{n}s')}" for name, n in self.chosen.items()),
             *([f"{PLACEMENT}={self.placement}"] if self.placement else ()),
             *([f"{ACCEPTS_AFTER_SIGTERM}=false"] if self.closes_ports else ()),
         )
@@ -64,17 +71,24 @@ class Assumptions:
         values = {name: value for name, _, value in (each.partition("=") for each in words)}
         placement, closes = values.pop(PLACEMENT, ""), bool(values.pop(ACCEPTS_AFTER_SIGTERM, ""))
         seconds = {name: int(value) for name, value in values.items() if value.isdecimal()}
-        return cls(
-            tuple(name for name in values if name not in seconds),
-            placement,
-            FrozenMap(seconds),
-            closes,
-        )
+        ends = {word: n for n, word in _ENDS.items()}
+        chosen = {
+            name: ends[value] if value in ends else int(value.removesuffix("s"))
+            for name, value in values.items()
+            if " " in name and (value in ends or re.fullmatch(r"\d+s", value))
+        }
+        longest = tuple(name for name in values if name not in seconds and name not in chosen)
+        return cls(longest, placement, FrozenMap(seconds), closes, FrozenMap(chosen))
 
     def simpler(self) -> Iterator[Assumptions]:
         """Yield the assumptions with one of them left out."""
         if self.placement:
             yield evolve(self, placement="")
+        for name in dict.fromkeys(each.partition(" ")[0] for each in self.chosen):
+            others = {k: n for k, n in self.chosen.items() if not k.startswith(f"{name} ")}
+            yield evolve(self, chosen=FrozenMap(others))
+        for name in self.chosen:
+            yield evolve(self, chosen=FrozenMap({k: n for k, n in self.chosen.items() if k != name}))
         # A failure that either would explain keeps what the application does.
         for name in sorted(self.longest, key=lambda name: name not in KUBELET_DURATIONS):
             yield evolve(self, longest=tuple(each for each in self.longest if each != name))
@@ -147,16 +161,35 @@ class AssumptionSpace:
         return {each.label: each for each in self.worst.placements}
 
     def alternatives(self) -> list[Assumptions]:
-        """Return the assumptions to try after the luckiest.
+        """Return the main assumptions after the luckiest: the timings, and then the placements."""
+        slow = tuple(name for name in self._varying() if name != SHUTDOWN)
+        return [*self.timings(), *(Assumptions(slow, each) for each in self.placements)]
+
+    def _varying(self) -> tuple[str, ...]:
+        return self.ranges.varying() if DURATIONS in self.vary else ()
+
+    def timings(self) -> list[Assumptions]:
+        """Return the corners in which all containers start slowly. ``corners.py`` has the others.
 
         A slow start lengthens outages. Late endpoints lose most requests if pods stop at once, but
         a slow shutdown delays their replacements, so both ends of the shutdown are tried. A slow
         creation and late probes only add to a slow start, so they need no run of their own.
         """
-        varying = self.ranges.varying() if DURATIONS in self.vary else ()
-        slow = tuple(name for name in varying if name != SHUTDOWN)
-        timings = [each for each in dict.fromkeys((slow, varying)) if each]
-        return [*map(Assumptions, timings), *(Assumptions(slow, each) for each in self.placements)]
+        slow = tuple(name for name in self._varying() if name != SHUTDOWN)
+        return [Assumptions(each) for each in dict.fromkeys((slow, self._varying())) if each]
+
+    def variables(self) -> list[tuple[str, str, Range]]:
+        """Return each duration that is varied: its container or workload, its name and its range."""
+        return [
+            (part, name, possible)
+            for key, name, possible in (self.ranges if DURATIONS in self.vary else ())
+            if possible.least < possible.most
+            for part in self.ranges.keys_of(key, name)
+        ]
+
+    def may_restart(self) -> bool:
+        """Return whether a start-up can be long enough for a probe to restart its container."""
+        return any(n == STARTUP and each.is_declared and each.least < each.most for _, n, each in self.ranges)
 
     def undeclared_servers(self) -> tuple[list[str], list[str]]:
         """Return the workloads and the images that outlive SIGTERM, and may or may not accept."""
@@ -174,11 +207,14 @@ class AssumptionSpace:
         return workloads, [image for image, each in cluster.behaviours.items() if may_close(each)]
 
     def seconds(self, assumptions: Assumptions, key: str, name: str, possible: Range) -> int:
-        """Return a workload's duration. If durations are not varied, a declared one is longest."""
-        if (given := assumptions.seconds.get(f"{name} {key}")) is not None:
-            return given
+        """Return a duration of a container or workload. If none vary, a declared one is longest."""
+        for part in (key, "/".join(key.split("/")[:2])):
+            if (given := assumptions.seconds.get(f"{name} {part}")) is not None:
+                return given
         if (given := assumptions.seconds.get(name)) is not None:
             return given if name in CLUSTER_DURATIONS else min(given, possible.most)
+        if (given := assumptions.chosen.get(f"{name} {key}")) is not None:
+            return max(possible.least, min(given, possible.most))
         is_fixed = possible.is_declared and DURATIONS not in self.vary
         return possible.most if is_fixed or name in assumptions.longest else possible.least
 
@@ -186,7 +222,9 @@ class AssumptionSpace:
         """Return the seconds of one run, by duration and workload."""
         found: dict[str, dict[str, int]] = {}
         for key, name, possible in self.ranges:
-            found.setdefault(name, {})[key] = self.seconds(assumptions, key, name, possible)
+            own = {e: self.seconds(assumptions, e, name, possible) for e in self.ranges.keys_of(key, name)}
+            is_uniform = len(set(own.values())) == 1
+            found.setdefault(name, {}).update({key: max(own.values())} if is_uniform else own)
         return found
 
     def config_under(self, assumptions: Assumptions) -> Any:

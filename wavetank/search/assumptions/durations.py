@@ -94,6 +94,8 @@ class DurationRanges:
       ``Behaviour``.
     - ``load_balancer``: the range of its health checks, or None if no Service has one.
     - ``settings``: the declared :data:`SETTINGS`, with the keys of ``by_workload``.
+    - ``containers``: the names of the containers of each workload that has several. Each has its
+      own start-up and shutdown within the workload's ranges, under ``namespace/workload/name``.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
@@ -101,6 +103,7 @@ class DurationRanges:
     scripted: tuple[str, ...] = ()
     load_balancer: Range | None = None
     settings: Mapping[str, Mapping[str, Any]] = field(factory=dict, kw_only=True)
+    containers: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -110,6 +113,11 @@ class DurationRanges:
             yield ANY_WORKLOAD, ENDPOINTS, self.endpoints
         if self.load_balancer is not None:
             yield ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer
+
+    def keys_of(self, key: str, name: str) -> list[str]:
+        """Return the keys of a workload's containers if they each have a duration, or its own."""
+        names = self.containers.get(key, ()) if name in (STARTUP, SHUTDOWN) else ()
+        return [f"{key}/{each}" for each in names] or [key]
 
     def setting(self, key: str, name: str, default: Any = None) -> Any:
         """Return what is declared for a workload, or else for all of them, or else ``default``."""
@@ -137,8 +145,11 @@ class DurationRanges:
         durations = {
             key: Durations(
                 **{
-                    name: pick(key, name, each) for name, each in own.items() if name != PROBE_PHASE
+                    name: max(pick(part, name, each) for part in self.keys_of(key, name))
+                    for name, each in own.items()
+                    if name != PROBE_PHASE
                 },
+                containers=self._quicker_containers(key, pick),
                 probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
                 obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
@@ -158,12 +169,26 @@ class DurationRanges:
             fields["load_balancer_lag"] = (min(least, most), most)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
+    def _quicker_containers(
+        self, key: str, pick: Callable[[str, str, Range], int]
+    ) -> FrozenMap[str, tuple[int, int]]:
+        own = self.by_workload[key]
+        seconds = {
+            name: tuple(pick(f"{key}/{name}", each, own[each]) for each in (STARTUP, SHUTDOWN))
+            for name in self.containers.get(key, ())
+        }
+        slowest = tuple(map(max, zip(*seconds.values(), strict=True)))
+        return FrozenMap({name: (a, b) for name, (a, b) in seconds.items() if (a, b) != slowest})
+
     def describe(self, show: Callable[[str, str, Range], Range]) -> Iterator[str]:
         """Yield a phrase for each duration, such as ``start-up 0 to 30 s (web 60 s)``."""
 
         def shown(name: str) -> dict[str, Range]:
-            present = self._of_present_workloads().items()
-            return {key: show(key, name, own[name]) for key, own in present if name in own}
+            found: dict[str, Range] = {}
+            for key, own in self._of_present_workloads().items():
+                parts = {e: show(e, name, own[name]) for e in self.keys_of(key, name) if name in own}
+                found |= {key: min(parts.values())} if len(set(parts.values())) == 1 else parts
+            return found
 
         def is_above_zero(name: str) -> bool:
             return any(each.most for each in shown(name).values())
@@ -283,7 +308,24 @@ def duration_ranges(
         # Only a test that lets endpoint changes take no time has an instant load balancer.
         is_timed = endpoints and endpoints.is_declared and endpoints.most
         load_balancer = Range(MIN_HEALTH_CHECK_SECONDS if is_timed else 0, MAX_HEALTH_CHECK_SECONDS)
-    return DurationRanges(ranges, endpoints, tuple(scripted), load_balancer, settings=settings)
+    containers = {
+        key: names
+        for key, by_kind in workloads.items()
+        if STARTUP in ranges[key] and len(names := _server_names(config, by_kind.values())) > 1
+    }
+    return DurationRanges(
+        ranges, endpoints, tuple(scripted), load_balancer, settings=settings, containers=containers
+    )
+
+
+def _server_names(config: KubeConfig, workloads: Iterable[Any]) -> tuple[str, ...]:
+    """Return the names of the containers that keep running and have no ``Behaviour``."""
+    names: dict[str, None] = {}
+    for spec in map(_pod_spec, workloads):
+        sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
+        own = (e.name for e in (*spec.containers, *sidecars) if e.image not in config.behaviours)
+        names |= dict.fromkeys(own)
+    return tuple(names)
 
 
 def _declares_time(config: KubeConfig, declared: Iterable[Mapping[str, Range]]) -> bool:

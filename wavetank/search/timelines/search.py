@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from heapq import heappop, heappush
 from math import inf
 from random import Random
-from typing import TypeAlias
+from typing import Self, TypeAlias
 
 from attrs import define, evolve, field
 
@@ -144,6 +144,7 @@ class TimelineSearch:
       random numbers, and a visit's cost does not depend on what ``known`` really holds.
     - ``known``: the step cache that all subjects must use.
     - ``timeline``: the one that is being played, or was played last.
+    - ``spent``: the steps that have been charged to the limits.
     """
 
     def __init__(
@@ -170,7 +171,13 @@ class TimelineSearch:
         self._costs: dict[SearchStage, tuple[float, int]] = {}
         self._serial = self._openings = self._rejected_openings = self._cached_actions = 0
         self._spare_openings: deque[tuple[int, ...]] = deque()
+        self.spent, self._pause_at, self._last_stage = 0.0, inf, SearchStage.PAIRS
         self._add_openings([()])
+
+    def continue_until(self, last_stage: SearchStage, steps: float = inf) -> Self:
+        """Let iteration pause after a stage, or after so many further steps."""
+        self._last_stage, self._pause_at = last_stage, self.spent + steps
+        return self
 
     def __iter__(self) -> Iterator[Callable[[TimelineTarget], None]]:
         """Yield functions that each play the next timeline on a new subject.
@@ -185,7 +192,8 @@ class TimelineSearch:
         """Set aside the tasks of a stage that has reached its limit. Return whether any is left."""
         while self._queue and self._limits[self._queue[0][2].stage] <= 0:
             self._skipped.append(heappop(self._queue))
-        return bool(self._queue)
+        is_due = bool(self._queue) and self._queue[0][2].stage <= self._last_stage
+        return is_due and self.spent < self._pause_at
 
     def upcoming(self) -> Iterator[Visit]:
         """Yield the next visit, and then those that will probably follow within the limits.
@@ -195,12 +203,13 @@ class TimelineSearch:
         if not self._has_next():
             return
         queue, limits = self._queue, dict(self._limits)
+        limits[queue[0][2].stage] = min(limits[queue[0][2].stage], self._pause_at - self.spent)
         # Walks the heap in order. Each item has an entry's index, and the visits of it so far.
         frontier = [(*queue[0][:2], 0, 0)]
         while frontier:
             _, serial, index, ahead = heappop(frontier)
             task = queue[index][2]
-            if limits[task.stage] <= 0:
+            if limits[task.stage] <= 0 or task.stage > self._last_stage:
                 return
             yield task.visit(ahead)
             cost, count = self._costs.get(task.stage, (0.0, 1))
@@ -277,6 +286,7 @@ class TimelineSearch:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
         self._limits[task.stage] -= cost
+        self.spent += cost
         total, count = self._costs.get(task.stage, (0.0, 0))
         self._costs[task.stage] = total + cost, count + 1
         self._rejected_openings += result.is_rejected

@@ -35,6 +35,9 @@ if TYPE_CHECKING:
     from wavetank.stateful.options.subjects import Selection
     from wavetank.stateful.phases.timelines import TimelineOutcome
 
+MAX_CHOSEN_SETUPS = 4
+"""Most set-ups with durations of single containers that are kept. Each random run has its own."""
+
 
 class CaseSource(Enum):
     """Why Hypothesis is running test cases of a machine."""
@@ -112,9 +115,10 @@ class MachineTest:
         if reduction is not None and reduction.scope is Scope.SLICE:
             return self.reduced_setups.sliced(reduction, assumptions)
         if assumptions != LUCKIEST and setup.assumptions is not None:
-            if assumptions not in self._other_setups:
-                self._other_setups[assumptions] = setup_under(setup, assumptions)
-            setup = self._other_setups[assumptions]
+            setup = self._other_setups.pop(assumptions, None) or setup_under(setup, assumptions)
+            self._other_setups[assumptions] = setup
+            for each in [each for each in self._other_setups if each.chosen][:-MAX_CHOSEN_SETUPS]:
+                del self._other_setups[each]
         return setup if reduction is None else self.reduced_setups.of_whole(reduction, setup)
 
     def _given_setup(self) -> MachineSetup:

@@ -11,7 +11,7 @@ from hypothesis import settings
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
+from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import (
     CLUSTER_DURATIONS,
     CREATION,
@@ -55,7 +55,7 @@ def with_fewest_assumptions(machine: Any, outcome: TimelineOutcome) -> TimelineO
     if (timeline := _failing_timeline(machine, outcome)) is None:
         return outcome
     for simpler in timeline.assumptions.simpler():
-        if simpler != LUCKIEST and (failure := _failure_under(machine, timeline, simpler)):
+        if failure := _failure_under(machine, timeline, simpler):
             assert outcome.failure is not None
             if failure.is_like(outcome.failure):
                 text = evolve(timeline, assumptions=simpler).to_json(failure.run.model)

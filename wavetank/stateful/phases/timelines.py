@@ -83,15 +83,19 @@ def new_timeline_search(
     scale: float = 1,
 ) -> TimelineSearch:
     """Return a search with ``scale`` times the step limit that the test's settings give."""
-    rules = wanted.max_examples * wanted.stateful_step_count
-    share = 1.0 if _tests_own_code(machine) else SHARE_WITHOUT_USER_CODE
-    steps = scale * int(share * STEPS_PER_RULE * rules)
+    steps = scale * step_unit(machine, wanted)
     later_share = 1.0 if assumptions == LUCKIEST else LATER_STAGE_SHARE
     later_share = max(later_share, PLACEMENT_SHARE if assumptions.placement else 0)
     later_share = 0 if only_singles else later_share
     return TimelineSearch(
         steps, machine.max_disturbances, assumptions, later_share, is_shareable=True
     )
+
+
+def step_unit(machine: Any, wanted: settings) -> int:
+    """Return the unit of the step limits that a test's settings give."""
+    share = 1.0 if _tests_own_code(machine) else SHARE_WITHOUT_USER_CODE
+    return int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
 
 
 def play_search(machine: Any, search: TimelineSearch, is_counted: bool = True) -> TimelineOutcome:
@@ -105,7 +109,7 @@ def play_search(machine: Any, search: TimelineSearch, is_counted: bool = True) -
             outcome = _play_until_failure(machine, search, shared, is_counted)
     finally:
         if is_counted and outcome.failing_timeline is None:
-            record_covered(lambda: f"{title_of(search)}: {search.coverage().describe_progress()}")
+            record_covered(title_of(search), lambda: search.coverage().describe_progress())
     return outcome
 
 

@@ -27,7 +27,7 @@ class _Progress:
         self._stack, self._due = stack, monotonic() + SECONDS_BEFORE_PROGRESS
         self._prefix = prefix
         self._show: Callable[[str], None] | None = None
-        self.covered: list[str] = []
+        self.covered: dict[str, str] = {}
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:
@@ -51,7 +51,8 @@ def reporting_progress(name: str, count_runs: Callable[[], int] = int) -> Iterat
         try:
             yield
         except KeyboardInterrupt as interrupt:
-            lines = (*progress.covered, f"random runs: {count_runs():,}")
+            covered = progress.covered | {"random runs": f"{count_runs():,}"}
+            lines = (f"{part}: {text}" for part, text in covered.items())
             title = f"{name} was interrupted, so it is undecided. These had passed:"
             interrupt.add_note("\n  ".join((title, *lines)))
             raise
@@ -71,7 +72,7 @@ def show_progress(describe: Callable[[], str]) -> None:
         progress.show(describe)
 
 
-def record_covered(describe: Callable[[], str]) -> None:
+def record_covered(part: str, describe: Callable[[], str]) -> None:
     """Keep a line on a part of the running test that has ended or was cut short."""
     if (progress := _PROGRESS.get()) is not None:
-        progress.covered.append(describe())
+        progress.covered[part] = describe()

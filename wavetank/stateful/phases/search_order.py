@@ -1,0 +1,105 @@
+"""The order in which a machine's timelines are played under its assumptions: likely failures first.
+
+1. The first single disturbances under each of the main assumptions, and then the others.
+2. The single disturbances in the further corners of the durations.
+3. Other timings and pairs, under each of the main assumptions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from math import inf
+from typing import Any
+
+from hypothesis import settings
+
+from wavetank.core.variants.convergence import NotConverged
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.assumptions.corners import further_corners
+from wavetank.search.timelines.search import SearchStage, TimelineCoverage, TimelineSearch
+from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.phases.timelines import new_timeline_search, step_unit
+
+FIRST_TURN_STEPS = 2_500
+"""The steps of single disturbances after which the next assumptions get their first turn."""
+
+CORNERS_SHARE = 0.5
+"""The step limit of all further corners together, in the unit of ``STAGE_SHARES``."""
+
+MIN_CORNERS = 4
+"""The number of further corners that are begun whatever that limit."""
+
+WARM_UP_STEPS_PER_POD = 50
+"""The number of steps that the warm-up of another corner counts as, for each pod."""
+
+
+class SearchOrder:
+    """The searches of one cluster. Iterating yields each of them whenever it has a turn.
+
+    The caller plays a turn to its end before it asks for the next.
+
+    - ``main``, ``corners``: the main assumptions and the further corners, once they are known.
+    - ``not_converged``: why the cluster does not start under some of them.
+    """
+
+    def __init__(self, machine: Any, wanted: settings) -> None:
+        self._machine, self._wanted, setup = machine, wanted, machine._wavetank.setup
+        self._space = setup.assumptions if has_claims_to_vary(type(machine), setup) else None
+        self._searches: dict[Assumptions, TimelineSearch] = {}
+        self._ended: dict[Assumptions, TimelineCoverage] = {}
+        self.main: list[Assumptions] = []
+        self.corners: list[Assumptions] = []
+        self.not_converged: dict[Assumptions, str] = {}
+
+    def __iter__(self) -> Iterator[TimelineSearch]:
+        yield from self.singles()
+        for search in self._searches.values():
+            yield search.continue_until(SearchStage.PAIRS)
+
+    def singles(self) -> Iterator[TimelineSearch]:
+        """Yield the turns in which only single disturbances are played."""
+        for assumptions in self._main_assumptions():
+            self.main.append(assumptions)
+            if (search := self._new_search(assumptions)) is not None:
+                self._searches[assumptions] = search
+                steps = inf if self._space is None else FIRST_TURN_STEPS
+                yield search.continue_until(SearchStage.SINGLES, steps)
+        for search in self._searches.values():
+            yield search.continue_until(SearchStage.SINGLES)
+        yield from self._further_corners()
+
+    def coverage(self) -> dict[Assumptions, TimelineCoverage]:
+        """Return what has been played under each of the assumptions that were begun."""
+        return {key: each.coverage() for key, each in self._searches.items()} | self._ended
+
+    def _main_assumptions(self) -> Iterator[Assumptions]:
+        """The placements take time to compute, so they are asked for last."""
+        yield LUCKIEST
+        if self._space is not None:
+            yield from self._space.timings()
+            yield from self._space.alternatives()[len(self._space.timings()) :]
+
+    def _further_corners(self) -> Iterator[TimelineSearch]:
+        self.corners = [] if self._space is None else further_corners(self._space)
+        pods = len(control_plane_of(self._machine._wavetank.setup.start.state).objects("Pod"))
+        left = CORNERS_SHARE * step_unit(self._machine, self._wanted)
+        for number, assumptions in enumerate(self.corners):
+            if left <= 0 and number >= MIN_CORNERS:
+                return
+            if (search := self._new_search(assumptions, only_singles=True)) is not None:
+                yield search.continue_until(SearchStage.SINGLES, max(left / 2, FIRST_TURN_STEPS))
+                self._ended[assumptions] = search.coverage()
+                left -= search.spent + WARM_UP_STEPS_PER_POD * pods
+
+    def _new_search(
+        self, assumptions: Assumptions, *, only_singles: bool = False
+    ) -> TimelineSearch | None:
+        try:
+            self._machine._wavetank_test.setup_under(assumptions)
+        except NotConverged as error:
+            self.not_converged[assumptions] = error.reason
+            return None
+        return new_timeline_search(
+            self._machine, self._wanted, assumptions, only_singles=only_singles
+        )
