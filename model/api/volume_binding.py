@@ -48,13 +48,20 @@ def storage_class_name_of(obj: PersistentVolumeClaim | PersistentVolume) -> str 
 def storage_class_of(
     claim: PersistentVolumeClaim, classes: Iterable[StorageClass]
 ) -> StorageClass | None:
-    """Return the StorageClass that the claim names, or the default class if it names none."""
+    """Return the StorageClass that the claim names, or else the newest default class.
+
+    See ``GetDefaultClass`` in pkg/volume/util/storageclass.go.
+    """
     name = storage_class_name_of(claim)
-    for each in classes:
-        is_default = each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
-        if each.metadata.name == name or (name is None and is_default):
-            return each
-    return None
+    if name is not None:
+        return next((each for each in classes if each.metadata.name == name), None)
+    defaults = filter(is_default_class, classes)
+    return max(defaults, key=lambda each: each.metadata.creation_timestamp, default=None)
+
+
+def is_default_class(of: StorageClass) -> bool:
+    """Return whether the class ``of`` is marked as the default."""
+    return of.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
 
 
 def waits_for_first_consumer(of: StorageClass | None) -> bool:

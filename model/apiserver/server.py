@@ -9,6 +9,7 @@ read.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
@@ -182,12 +183,19 @@ def _dispatch_request(request: Request, now: Moment, options: HandlerOptions) ->
 
 
 def start_handler(
-    request: Request, now: Moment, cache: WatchCache, is_upgraded: bool = False
+    request: Request,
+    now: Moment,
+    cache: WatchCache,
+    is_upgraded: bool = False,
+    *,
+    admits_pods: bool = False,
+    accounts: Container[str] = (),
 ) -> SuspendedProgram[HandlerEffect, Any, Response] | FinishedProgram[Response]:
     """Select and start the handler for a simulated client's request, based on the watch cache.
 
     ``is_upgraded`` is true if the server runs 1.33 or later; it matters only if Service addresses
-    are allocated.
+    are allocated. With ``admits_pods``, admission is skipped only for pods that it cannot affect.
+    ``accounts`` has the keys of the ServiceAccounts that must exist if a pod names them.
     """
     objects = cache.objects
     if RangeAllocation.kind in objects and request_target(request)[0] == Service.kind:
@@ -196,11 +204,12 @@ def start_handler(
             request,
             now,
         )
-    needs_account = ServiceAccount.kind in objects and _needs_service_account(request, cache)
+    needs_account = _needs_service_account(request, cache, accounts)
     # True if an object of one of these kinds exists. The isdisjoint test is a fast path.
     has_admission_config = not _ADMISSION_CONFIG_KINDS.isdisjoint(objects) and any(
         map(objects.get, _ADMISSION_CONFIG_KINDS)
     )
+    has_admission_config = has_admission_config or (admits_pods and _has_pod_class(request, cache))
     if Namespace.kind in objects and _is_under_pod_security(request, cache):
         plugins = (
             POLICY_ENFORCING_ADMISSION
@@ -247,11 +256,33 @@ def _has_subresource_webhook(cache: WatchCache) -> bool:
     )
 
 
-def _needs_service_account(request: Request, cache: WatchCache) -> bool:
-    """Return whether the request creates a pod in a namespace with a ``default`` ServiceAccount."""
+def _needs_service_account(request: Request, cache: WatchCache, accounts: Container[str]) -> bool:
+    """Return whether the request creates a pod whose ServiceAccount has to be looked up.
+
+    That is so in a namespace with a ``default`` account, and if it is one of ``accounts`` and gone.
+    """
     if not isinstance(request, Create) or request.obj.kind != "Pod":
         return False
-    return f"{request.obj.metadata.namespace}/default" in cache.objects[ServiceAccount.kind]
+    namespace, existing = request.obj.metadata.namespace, cache.objects.get(ServiceAccount.kind, ())
+    key = f"{namespace}/{request.obj.spec.rest.get('serviceAccountName')}"
+    return f"{namespace}/default" in existing or (key in accounts and key not in existing)
+
+
+def _has_pod_class(request: Request, cache: WatchCache) -> bool:
+    """Return whether the request writes a pod that names a class, or has what only classes give."""
+    if not isinstance(request, Create | Update | Patch):
+        return False
+    kind, key = request_target(request)
+    if kind != "Pod":
+        return False
+    cached = cache.objects.get(kind, {}).get(key)
+    pod = request.obj if isinstance(request, Create) else cached and cached.obj
+    return pod is not None and bool(
+        pod.spec.priority or pod.spec.overhead or not _POD_CLASS_FIELDS.isdisjoint(pod.spec.rest)
+    )
+
+
+_POD_CLASS_FIELDS = frozenset({"priorityClassName", "preemptionPolicy", "runtimeClassName"})
 
 
 _ADMISSION_CONFIG_KINDS = frozenset(

@@ -10,11 +10,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.flags import FLAG_DEFAULTS
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import propagation_delays, record_propagation
+from wavetank.model.cluster.initial_state import start_optional_controller
 from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
 from wavetank.model.cluster.processes import fire_due_timers
+from wavetank.model.controllers.pod_gc import (
+    GC_THRESHOLD_FLAG,
+    POD_GARBAGE_COLLECTOR,
+    has_pods_to_collect,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -89,7 +98,15 @@ def advance_clock(
     """Return the control plane ``seconds`` later, with its due timers fired.
 
     Leaders whose renew deadline has passed exit. ``cast`` gives the controller of each process.
+
+    The pod garbage collector of a default cluster acts only when its timer fires. It therefore
+    starts here, the first time that it has work, and costs no steps until then.
     """
+    config = plane.config
+    if config.default_cluster and not config.controllers:
+        most_terminated = config.flags.get(GC_THRESHOLD_FLAG, FLAG_DEFAULTS[GC_THRESHOLD_FLAG])
+        if has_pods_to_collect(plane.objects(Pod), plane.objects(Node), most_terminated):
+            plane = start_optional_controller(plane, cast, POD_GARBAGE_COLLECTOR.name)
     if plane.config.endpoint_lag:
         plane = record_propagation(plane)
     return terminate_expired_leaders(

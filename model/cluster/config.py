@@ -198,6 +198,10 @@ class KubeConfig:
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
+    - ``default_cluster``: admission, default spreading and the pod garbage collector take effect
+      whatever other objects exist. Machines, plain tests and ``check`` set this field and the next.
+    - ``assumed_objects``: the StorageClasses, volumes and claims that ``objects`` leave to their
+      cluster. They exist from the start, and no random user operation changes them.
     - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
       served models support this, and ``serve`` sets it. The next three fields
       apply only to such a cluster.
@@ -269,6 +273,8 @@ class KubeConfig:
     quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)
     counts_devices: bool = field(default=False, kw_only=True)
     disabled_controllers: tuple[str, ...] = field(default=(), kw_only=True)
+    default_cluster: bool = field(default=False, kw_only=True)
+    assumed_objects: tuple[KubeObject, ...] = field(default=(), kw_only=True)
     complete: bool = field(default=False, kw_only=True)
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
     disabled_admission_plugins: tuple[str, ...] = field(default=(), kw_only=True)

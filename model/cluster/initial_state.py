@@ -10,6 +10,7 @@ and faults to explore.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease, LeaseSpec
 from wavetank.model.api.devices import DRA_KINDS
@@ -53,6 +54,8 @@ from wavetank.model.scheduler.scheduler import DEFAULT_SPREAD_KINDS, SCHEDULER_P
 from wavetank.model.semantic_types import Moment, ProcessName
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 
+ASSUMED_UID_OFFSET = 9_000_000
+
 
 def _create_without_admission(
     store: Store, mint: IdGenerator, obj: KubeObject, now: Moment, server: ApiServer
@@ -76,22 +79,25 @@ def initial_control_plane(
     begins = parse_time(config.begins) or begins
     if config.is_imported:
         return _with_running_proxies(import_running_cluster(cast, config, begins), cast)
-    store, id_generator = Store(), IdGenerator()
+    store, id_generator = _store_with_assumed_objects(config, begins), IdGenerator()
     leases = [_node_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
     objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
     for obj in _with_apply_records(objects, config, begins):
+        assert server.cache is not None
         before = store, id_generator
-        store, id_generator, response = handle_atomically(
-            store, id_generator, Create(obj), begins, server.cache
+        start = partial(
+            start_handler, Create(obj), begins, server.cache, admits_pods=config.default_cluster
         )
-        if response.code == 500 and server.cache is not None:  # a webhook has no pods yet
-            handler = start_handler(Create(obj), begins, server.cache)
+        store, id_generator, response = run_to_completion(
+            store, server.cache, HandlerProgress(start(), id_generator)
+        )
+        if response.code == 500:  # a webhook has no pods yet
             store, id_generator, response = run_to_completion(
                 before[0],
                 server.cache,
                 HandlerProgress(
-                    start_program(handle_before_webhook_registration, handler), before[1]
+                    start_program(handle_before_webhook_registration, start()), before[1]
                 ),
             )
         may_be_mutated = response.code == 422 and isinstance(obj, Pod)  # by a LimitRange
@@ -126,7 +132,7 @@ def initial_control_plane(
         user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
     )
-    kinds = {obj.kind for obj in (*config.objects, *config.edits)}
+    kinds = {obj.kind for obj in (*config.assumed_objects, *config.objects, *config.edits)}
     extra_names = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
     for name in cast.playing(config.controllers, config.controller_replicas, kinds, extra_names):
         if component_name_of(name) not in config.disabled_controllers:
@@ -134,6 +140,19 @@ def initial_control_plane(
     for node in config.nodes:
         plane = add_node(plane, cast, node)
     return plane
+
+
+def _store_with_assumed_objects(config: KubeConfig, now: Moment) -> Store:
+    """Return a store with the assumed objects, except those that are among the initial ones.
+
+    Their UIDs are from a separate range, so that assuming one more changes no other object's.
+    """
+    store, ids = Store(), IdGenerator(ASSUMED_UID_OFFSET)
+    given = set(map(store_key_of, config.objects)) if config.assumed_objects else ()
+    for obj in config.assumed_objects:
+        if store_key_of(obj) not in given:
+            store, ids, _ = handle_atomically(store, ids, Create(obj), now)
+    return store
 
 
 def _with_running_proxies(plane: ControlPlane, cast: ControllerRegistry) -> ControlPlane:
@@ -244,9 +263,11 @@ def _needs_informer(
 VOLUME_KINDS = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind)
 
 
-def needs_more_informers(patch: ObjectPatch) -> bool:
-    """Return whether a configuration may start with more informers if it has this patch."""
-    return patch.kind == "Namespace" or patch.mentions("trafficDistribution")
+def needs_more_informers(patch: ObjectPatch | KubeObject) -> bool:
+    """Return whether a cluster may start with more informers, given this patch or new version."""
+    if isinstance(patch, ObjectPatch):
+        return patch.kind == "Namespace" or patch.mentions("trafficDistribution")
+    return _is_labelled_namespace(patch) or _has_traffic_distribution(patch)
 
 
 def _has_traffic_distribution(obj: KubeObject) -> bool:
@@ -262,10 +283,13 @@ def _is_labelled_namespace(obj: KubeObject) -> bool:
 
 
 def is_pvc_binding_enabled(config: KubeConfig) -> bool:
-    """Return whether claims get bound: the cluster is complete, or starts with a binder's kind."""
-    return config.complete or not {obj.kind for obj in config.objects}.isdisjoint(
-        PV_CONTROLLER.for_kinds
-    )
+    """Return whether claims get bound: the cluster is complete, or has a class or a volume.
+
+    A default cluster has one whenever something uses a claim.
+    """
+    later = config.edits if config.default_cluster else ()
+    kinds = {obj.kind for obj in (*config.assumed_objects, *config.objects, *later)}
+    return config.complete or not kinds.isdisjoint(PV_CONTROLLER.for_kinds)
 
 
 def _add_process(

@@ -290,9 +290,11 @@ def _are_rare_operations_enabled(plane: ControlPlane) -> bool:
 
 def _can_decommission_nodes(plane: ControlPlane) -> bool:
     """Return whether nodes may be removed, which requires the pod garbage collector."""
+    config = plane.config
+    is_started_on_demand = config.default_cluster and config.user_operations is not None
     return (
         _are_rare_operations_enabled(plane)
-        and "pod-garbage-collector" in plane.names
+        and (is_started_on_demand or "pod-garbage-collector" in plane.names)
         and is_operation_permitted(plane, SwitchOff)
     )
 

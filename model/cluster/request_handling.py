@@ -11,6 +11,8 @@ from __future__ import annotations
 
 from itertools import count
 
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.api_server import InFlightRequest
 from wavetank.model.apiserver.atomic_runner import (
     HandlerProgress,
@@ -30,6 +32,7 @@ from wavetank.model.cluster.processes import (
     deliver_or_queue_response,
 )
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Transition
 from wavetank.model.program import FinishedProgram, start_program
 from wavetank.model.semantic_types import ProcessName
@@ -105,10 +108,23 @@ def get_or_start_handler(plane: ControlPlane, process: ProcessName, number: int)
         if running := start_complete_cluster_handler(request, now, cache, plane.admission, process):
             return running
     is_upgraded = server.name in plane.config.upgraded_api_servers
-    handler = start_handler(request, plane.clock, server.cache, is_upgraded)
+    handler = start_handler(
+        request,
+        plane.clock,
+        server.cache,
+        is_upgraded,
+        admits_pods=plane.config.default_cluster,
+        accounts=_initial_accounts(plane.config.objects) if plane.config.default_cluster else (),
+    )
     if plane.clock < plane.config.bootstrap_until:
         return start_program(handle_before_webhook_registration, handler)
     return handler
+
+
+@memoize_last_call
+def _initial_accounts(objects: tuple[KubeObject, ...]) -> frozenset[str]:
+    """Return the keys of the ServiceAccounts among the objects. Others are assumed to exist."""
+    return frozenset(key_of(each) for each in objects if isinstance(each, ServiceAccount))
 
 
 def advance_request_handler(

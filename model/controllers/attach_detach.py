@@ -5,7 +5,7 @@ status lists its attached volumes (``volumesAttached``) and those its kubelet ha
 (``volumesInUse``). Only a mount delays the detach of a volume that is no longer needed. A
 single-node volume must be detached before it is attached elsewhere. If a node is not ready and does
 not unmount within six minutes, the volume is force-detached, even if something still writes to it
-(``maxWaitForUnmount``).
+(``maxWaitForUnmount``). A node with the out-of-service taint is not waited for.
 
 The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
 subject to cache lag. This model instead reads the nodes from the API server before it attaches.
@@ -30,6 +30,7 @@ from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
 from wavetank.model.controllers.first_observed import FirstObserved
+from wavetank.model.controllers.pod_gc import is_out_of_service
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -100,7 +101,7 @@ def _requeue_after_failure(request_times: dict[str, FirstObserved]) -> Reconcili
 
 def may_detach(node: Node, volume: str, seconds: int) -> bool:
     """Return whether a volume that has not been needed for ``seconds`` can be detached."""
-    if volume not in volumes_in_use_on(node):
+    if volume not in volumes_in_use_on(node) or is_out_of_service(node):
         return True
     return node.status.ready != "True" and seconds >= MAX_WAIT_FOR_UNMOUNT
 

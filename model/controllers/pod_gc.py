@@ -7,7 +7,8 @@ server is queried to confirm that it is gone.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -20,11 +21,13 @@ from wavetank.model.controllers.first_observed import FirstObserved
 from wavetank.model.controllers.taint_eviction import with_disruption_target
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import NodeName, ProcessName
 
 GC_QUEUE_KEY = "sweep"
 GC_CHECK_PERIOD = 20
+GC_THRESHOLD_FLAG = "terminated-pod-gc-threshold"
 
 QUARANTINE_SECONDS = 40
 """Seconds that a node must be missing before its pods are collected."""
@@ -57,8 +60,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             if live.code == 404:
                 gone.add(name)
     garbage = [
-        *excess_terminated_pods(pods, view.flag("terminated-pod-gc-threshold")),
-        *_stuck_terminating_pods(view, pods),
+        *excess_terminated_pods(pods, view.flag(GC_THRESHOLD_FLAG)),
+        *_stuck_terminating_pods(partial(view.get, Node), pods),
     ]
     garbage.extend(pod for pod in pods if pod.spec.node_name in gone)
     for pod in dict.fromkeys(garbage):
@@ -86,14 +89,32 @@ def excess_terminated_pods(pods: tuple[Pod, ...], most: int) -> list[Pod]:
     return ended[: max(0, len(ended) - most)]
 
 
-def _stuck_terminating_pods(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
+@memoize_last_call
+def has_pods_to_collect(pods: tuple[Pod, ...], nodes: tuple[Node, ...], most: int) -> bool:
+    """Return whether a sweep would delete a pod, or put a missing node in quarantine."""
+    by_name = {node.metadata.name: node for node in nodes}
+    return (
+        any(pod.spec.node_name and pod.spec.node_name not in by_name for pod in pods)
+        or any(_stuck_terminating_pods(by_name.get, pods))
+        or sum(map(is_terminal, pods)) > most
+    )
+
+
+def is_out_of_service(node: Node) -> bool:
+    """Return whether the node has the out-of-service taint, with any effect."""
+    return any(taint.key == OUT_OF_SERVICE_TAINT for taint in node.spec.taints)
+
+
+def _stuck_terminating_pods(
+    node_named: Callable[[str], Node | None], pods: tuple[Pod, ...]
+) -> Iterator[Pod]:
     """Yield the terminating pods that are unscheduled or on a not-ready, out-of-service node."""
     for pod in pods:
         if not is_deleting(pod):
             continue
-        node = view.get(Node, pod.spec.node_name)
-        taints = () if node is None or node.status.ready == "True" else node.spec.taints
-        if not pod.spec.node_name or any(taint.key == OUT_OF_SERVICE_TAINT for taint in taints):
+        node = node_named(pod.spec.node_name)
+        is_shut_down = node is not None and node.status.ready != "True" and is_out_of_service(node)
+        if not pod.spec.node_name or is_shut_down:
             yield pod
 
 

@@ -80,6 +80,8 @@ class SchedulerMemory:
     - ``plugins``: the custom plugins that the scheduler is built with.
     - ``tells``: whether it writes the ``PodScheduled=False`` condition to pods.
     - ``last_victims``: by the UID of a preemptor, its last victim while that is being deleted.
+    - ``infers_owners``: whether it takes the selector of a pod's controller from the pod's labels,
+      so that the default spread constraints apply without informers for the controllers.
     """
 
     assumed: FrozenMap[ObjectKey, AssumedPod] = FrozenMap()
@@ -91,6 +93,7 @@ class SchedulerMemory:
     plugins: tuple[Plugin, ...] = ()
     tells: bool = False
     last_victims: FrozenMap[Uid, ObjectKey] = field(default=FrozenMap(), metadata={"digest": False})
+    infers_owners: bool = False
 
 
 def nominate(memory: SchedulerMemory, key: str, pod: Pod, node_name: str) -> SchedulerMemory:

@@ -35,6 +35,7 @@ from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.preemption_executor import nominated_pods, try_preemption
 from wavetank.model.scheduler.profile import Profile
 from wavetank.model.scheduler.rejection import format_fit_error
+from wavetank.model.scheduler.spread import with_inferred_owner
 from wavetank.model.scheduler.unschedulable import UNSCHEDULABLE, report_scheduling_failure
 from wavetank.model.semantic_types import ProcessName
 
@@ -79,6 +80,8 @@ def _scheduling_cycle(
     view: View, memory: SchedulerMemory, profile: Profile, pod: Pod
 ) -> Reconciling:
     snapshot = build_cycle_snapshot(view, memory)
+    if memory.infers_owners:
+        snapshot = with_inferred_owner(snapshot, pod)
     nominated = nominated_pods(view, memory)
     nodes, first = snapshot.nodes, memory.next_node
     enough = num_feasible_nodes_to_find(len(nodes), profile.config.percentage_of_nodes_to_score)
@@ -124,7 +127,7 @@ def build_scheduler(
                     f"{SCHEDULER_PROCESS_NAMES[number]} requires at "
                     f"least {number + 1} configurations in `schedulers`"
                 )
-            return start
+            return evolve(start, infers_owners=True) if cluster_config.default_cluster else start
         # fail early on an invalid configuration
         queue.profiles_by_name(cluster_config.schedulers[number], IdentityKey(plugins))
         config = cluster_config.schedulers[number]

@@ -95,6 +95,27 @@ def _is_nonempty_selector(selector: LabelSelector | None) -> bool:
     return selector is not None and bool(selector.match_labels or selector.match_expressions)
 
 
+_PER_POD_LABELS = (
+    "statefulset.kubernetes.io/pod-name",
+    "apps.kubernetes.io/pod-index",
+    "controller-revision-hash",
+)
+"""The labels in which the pods of a StatefulSet differ."""
+
+
+def with_inferred_owner(snapshot: Snapshot, pod: Pod) -> Snapshot:
+    """Return the snapshot with a selector for the pod's ReplicaSet or StatefulSet.
+
+    It has the labels that all their pods share, which include those that Services select.
+    """
+    meta, owner = pod.metadata, controller_of(pod)
+    if owner is None or owner.kind not in ("ReplicaSet", "StatefulSet"):
+        return snapshot
+    shared = FrozenMap({k: v for k, v in meta.labels.items() if k not in _PER_POD_LABELS})
+    owners = FrozenMap({(owner.kind, meta.namespace, owner.name): LabelSelector(shared)})
+    return evolve(snapshot, owners=owners)
+
+
 def _default_selector(pod: Pod, snapshot: Snapshot) -> LabelSelector | None:
     meta, owner = pod.metadata, controller_of(pod)
     owner_selector = (

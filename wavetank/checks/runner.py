@@ -67,13 +67,13 @@ from wavetank.manifests.inventory.configuration import (
     describe_excess_pods,
     describe_unsimulated_kinds,
 )
+from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.kinds import (
     SIMULATED_KINDS,
     describe_unchecked_input,
     list_skipped_workloads,
 )
-from wavetank.manifests.inventory.nodes import with_default_spreading
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
@@ -299,7 +299,7 @@ def check_manifests(
     if focus is not None:
         part = restrict_manifests(manifests, dependency_graph_of(manifests).around(focus))
     config, has_generated_nodes = build_kube_config(part)
-    config = with_default_spreading(config, part)
+    config = as_default_cluster(config)
     config, limit = options.conditions.of(with_capped_job_completions(config)), options.limit
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.

@@ -62,6 +62,7 @@ def build_small_cluster_config(
             *(obj for obj in context_objects if kind_and_key_of(obj) not in names),
             *map(as_initial_object, objects),
         ),
+        assumed_objects=(),
         edits=(),
         images=(),
         bad_images=(),

@@ -43,7 +43,7 @@ from wavetank.stateful.hypothesis_hooks import (
 )
 from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
 from wavetank.stateful.options.request_claims import install_claims
-from wavetank.stateful.phases.context import MachineTest, current_test
+from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.support.user_source import is_result_used
@@ -260,7 +260,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
-        return replay_on_machine(cls, trace)
+        with cluster_of_trace(cls, trace):
+            return replay_on_machine(cls, trace)
 
     @classmethod
     def replay_script(
@@ -278,7 +279,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def shrink_trace(cls, trace: Trace) -> Trace:
         """Shrink a trace that this class saved and that still fails."""
-        return shrink_on_machine(cls, trace)
+        with cluster_of_trace(cls, trace):
+            return shrink_on_machine(cls, trace)
 
     @classmethod
     def shrink_script(cls, script: MachineScript) -> MachineFailure | None:

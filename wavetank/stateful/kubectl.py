@@ -13,6 +13,7 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.assumed_storage import is_placeholder
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
@@ -55,7 +56,7 @@ from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
-from wavetank.stateful.execution.budgets import allow_extra_operation, replayed_from_start
+from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
@@ -108,7 +109,7 @@ class Kubectl:
         self._execution.needs_whole_cluster("calls kubectl.apply")
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
-        results = list(map(self._apply, manifests))
+        results = [self._apply(each, manifests) for each in manifests]
         return None not in results and any(results)
 
     def scale(
@@ -375,10 +376,12 @@ class Kubectl:
             warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=4)
         return None
 
-    def _apply(self, manifest: AppliedManifest) -> bool | None:
+    def _apply(self, manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]) -> bool | None:
         obj, plane = manifest.obj, self._plane
+        if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
+            self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
         if not isinstance(obj, Node):
-            return self._take(*grant_apply(self._execution, manifest))
+            return self._take(*grant_apply(self._execution, manifest, batch))
         if (machine := plane.machines.get(obj.metadata.name)) is None:
             like = plane.machines[plane.nodes[0]].node if plane.nodes else obj
             return self._join(as_registered(obj, like))
@@ -406,7 +409,7 @@ class Kubectl:
         def grant() -> Run[Any]:
             granted = allow_extra_operation(execution.run, PatchObject.kind(), patches=patches)
             is_watched = edit in known or not needs_more_informers(edit)
-            return granted if is_watched else replayed_from_start(granted)
+            return with_parts_for_edits(granted, is_new=not is_watched)
 
         action = PatchObject(patches.index(edit), edit.name, edit.summary())
         return bool(self._take(execution.with_raised_limit(edit, grant), action))

@@ -14,6 +14,7 @@ from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import split_documents
+from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of, record_origins
@@ -21,9 +22,10 @@ from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.manifests.written import source_documents
 from wavetank.model.cluster.config import KubeConfig, UnsetApplyWith
 from wavetank.model.cluster.edits import WrittenManifest
+from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl_apply import written_json
 from wavetank.model.cluster.users import Apply, configured_objects_by_name
-from wavetank.stateful.execution.budgets import allow_extra_operation, replayed_from_start
+from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.paths import applied_path
 
@@ -86,10 +88,17 @@ def _read_objects(
     return applied
 
 
-def grant_apply(execution: Execution[Any], manifest: AppliedManifest) -> tuple[Run[Any], Apply]:
-    """Return the run in which the manifest may be applied, and the action that applies it."""
-    config = control_plane_of(execution.run.state).config
+def grant_apply(
+    execution: Execution[Any], manifest: AppliedManifest, batch: tuple[AppliedManifest, ...] = ()
+) -> tuple[Run[Any], Apply]:
+    """Return the run in which the manifest may be applied, and the action that applies it.
+
+    ``batch`` has all manifests of the same call.
+    """
+    config, coming = control_plane_of(execution.run.state).config, [each.obj for each in batch]
     obj, title = manifest.obj, kind_and_key_of(manifest.obj)
+    if config.default_cluster and obj.kind in ("StorageClass", "PersistentVolume"):
+        obj = mark_if_unattached(Manifests((*config.objects, *config.edits, *coming)), obj)
     written = None
     if not _is_apply_with_given(execution, config):
         written = WrittenManifest(manifest.json, _original_json(execution, config, title))
@@ -111,9 +120,10 @@ def grant_apply(execution: Execution[Any], manifest: AppliedManifest) -> tuple[R
             () if name in versions else (obj,),
             written_manifests=known if written is None else known.set(name, written),
         )
-        return granted if versions else replayed_from_start(granted)
+        is_new = not versions or (name not in versions and needs_more_informers(obj))
+        return with_parts_for_edits(granted, is_new=is_new, coming=coming)
 
-    return execution.with_raised_limit(manifest, grant), Apply(name)
+    return execution.with_raised_limit((manifest, batch), grant), Apply(name)
 
 
 def _is_apply_with_given(execution: Execution[Any], config: KubeConfig) -> bool:

@@ -19,6 +19,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.execution.execution import KubectlCallStats
@@ -149,6 +150,7 @@ class MachineTotals:
     def add_counts(self, other: MachineTotals) -> None:
         """Add the timelines that another process has counted, from :meth:`without_counts`."""
         self.steps += other.steps
+        self.notes = tuple(dict.fromkeys((*self.notes, *other.notes)))
         self.targets |= other.targets
         self.reached |= other.reached
         self.refinement.update(other.refinement)
@@ -291,6 +293,9 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
         if isinstance(span.entry, RuleInvocation) and span.entry.rule in totals.calls:
             totals.calls[span.entry.rule] += 1
     totals.requests.add(execution.kubectl_calls)
+    start, end = map(cluster_config, (execution.setup.start.config, execution.run.config))
+    if start and end and end.assumed_objects != start.assumed_objects:
+        totals.notes = tuple(dict.fromkeys((*totals.notes, *describe_assumed_storage(end))))
     if not totals.scripted_images <= totals.used_images:
         totals.used_images |= images_used_by(execution.run)
     totals.timeouts += execution.failed_waits
@@ -358,6 +363,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
     granted = cluster.granted if (cluster := cluster_config(run.config)) else ()
+    line = "; ".join((line, *(describe_assumed_storage(cluster) if cluster else ())))
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line
 
 

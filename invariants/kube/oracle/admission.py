@@ -160,12 +160,18 @@ def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
 def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the pod's ServiceAccount exists.
 
-    Admission does not require it in a namespace that has no ``default`` account.
+    Admission does not require it in a namespace that has no ``default`` account, unless it is an
+    initial object of a default cluster.
     """
-    name = spec.rest.get("serviceAccountName")
-    if not name or plane.object("ServiceAccount", f"{namespace}/default") is None:
+    name, config = spec.rest.get("serviceAccountName"), plane.config
+    if not name or plane.object("ServiceAccount", f"{namespace}/{name}") is not None:
         return True
-    return plane.object("ServiceAccount", f"{namespace}/{name}") is not None
+    was_given = config.default_cluster and any(
+        (each.kind, each.metadata.namespace, each.metadata.name)
+        == ("ServiceAccount", namespace, name)
+        for each in config.objects
+    )
+    return not was_given and plane.object("ServiceAccount", f"{namespace}/default") is None
 
 
 def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:

@@ -59,11 +59,13 @@ _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "re
 @depends_on("config")
 def has_volume_binder(plane: ControlPlane) -> bool:
     """Return whether claims get bound: the cluster is complete, or has a volume or a class."""
-    return plane.config.complete or _has_volume_or_class(plane.config.objects)
+    return plane.config.complete or _has_volume_or_class(plane.config)
 
 
 @memoize_last_call
-def _has_volume_or_class(objects: tuple[Any, ...]) -> bool:
+def _has_volume_or_class(config: Any) -> bool:
+    applied = config.edits if config.default_cluster else ()
+    objects = (*config.objects, *config.assumed_objects, *applied)
     return any(obj.kind in (VOLUME, CLASS) for obj in objects)
 
 

@@ -59,7 +59,8 @@ def safe_detach_was_bypassed(
     if seen.verb == "deleted":
         bypassed = attached_volumes(old) | volumes_in_use(old)
     elif seen.by.startswith(ATTACH_DETACH_CONTROLLER):
-        bypassed = set() if old.status.ready == "True" else detached
+        is_in_service = all(e.key != "node.kubernetes.io/out-of-service" for e in old.spec.taints)
+        bypassed = set() if old.status.ready == "True" and is_in_service else detached
     elif seen.by.startswith(KUBELET_PREFIX) and seen.key in after.machines:
         bypassed = volumes_unlisted_while_mounted(seen, after)
     else:

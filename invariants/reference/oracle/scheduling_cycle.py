@@ -43,6 +43,12 @@ _SCHEDULER_KINDS = (
     *("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode"),
     *("DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice"),
 )
+_GROUPING_KINDS = {"ReplicaSet", "StatefulSet"}
+_STATEFUL_POD_LABELS = (
+    "apps.kubernetes.io/pod-index",
+    "controller-revision-hash",
+    "statefulset.kubernetes.io/pod-name",
+)
 
 
 def scheduler_view(plane: ControlPlane, process: str) -> View:
@@ -135,9 +141,12 @@ class SchedulingAttempt:
         if pod.spec.topology_spread_constraints or not defaults:
             return pod
         reference, selector = controller_of(pod), LabelSelector()
-        if reference and reference.kind in {"ReplicaSet", "StatefulSet"} & {*self.view.kinds}:
+        if reference and reference.kind in _GROUPING_KINDS & {*self.view.kinds}:
             owner = self.view.get(reference.kind, f"{meta.namespace}/{reference.name}")
             selector = (owner and owner.spec.selector) or selector
+        elif reference and reference.kind in _GROUPING_KINDS and self.memory.infers_owners:
+            shared = {k: v for k, v in meta.labels.items() if k not in _STATEFUL_POD_LABELS}
+            selector = LabelSelector(FrozenMap(shared))
         labels = dict(selector.match_labels)
         for service in self._cached("Service"):
             is_local = service.metadata.namespace == meta.namespace

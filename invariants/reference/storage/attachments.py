@@ -28,6 +28,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 MAX_WAIT_FOR_UNMOUNT = 360
+OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
 """Seconds after which a volume is detached from a node that is not ready, even if it is mounted."""
 
 UnneededSince = FrozenMap[tuple[str, str], int]
@@ -111,7 +112,8 @@ def volume_force_detaches_after_six_minutes(
 ) -> Iterator[str]:
     """A volume that is mounted on a node that is not ready is force-detached after six minutes.
 
-    They count from when no pod there needs it. A restart of the controller starts them again.
+    They count from when no pod there needs it. A restart of the controller starts them again. The
+    out-of-service taint ends the wait.
     """
     if not since or after.config.controller_replicas > 1:
         return
@@ -122,7 +124,8 @@ def volume_force_detaches_after_six_minutes(
         for volume in sorted(attached_volumes(cached) - attached_volumes(node)) if cached else ():
             waited = last.view.now - since.get((node.metadata.name, volume), last.view.now)
             is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
-            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT:
+            is_out_of_service = any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
+            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT and not is_out_of_service:
                 yield f"{last.sentence()}: it force-detaches volume {volume} after only {waited} s"
     sent_nothing = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
     if not sent_nothing or was_fault_injected(after, "crash process", "skew clock"):

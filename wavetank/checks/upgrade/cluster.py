@@ -12,8 +12,10 @@ from wavetank.checks.small_cluster import build_small_cluster_config, estimate_p
 from wavetank.checks.upgrade.patches import compute_upgrade_patch
 from wavetank.checks.upgrade.plan import ObjectChange, Upgrade
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.assumed_storage import assume_storage
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import (
     as_initial_object,
     without_finished_and_hooks,
@@ -27,7 +29,11 @@ from wavetank.manifests.inventory.placeholders import (
     generate_storage_classes,
 )
 from wavetank.manifests.inventory.similar_names import is_typo
-from wavetank.manifests.inventory.workloads import kind_and_key_of, with_capped_replicas
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    representative_pod,
+    with_capped_replicas,
+)
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION, storage_class_name_of
@@ -123,7 +129,28 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         images=(),
         faults=FrozenMap(),
     )
+    config = _as_default_cluster(config, upgrade, class_names)
     return UpgradeCluster(config, tuple(steps), bool(given_nodes) and not is_reduced, is_reduced)
+
+
+def _as_default_cluster(config: KubeConfig, upgrade: Upgrade, class_names: list[str]) -> KubeConfig:
+    """Return a default cluster that also has the storage which the new version leaves open.
+
+    Not assumed are a misspelt class, and a new claim if a dump lists others in its namespace.
+    """
+    workloads = filter(representative_pod, upgrade.new.objects)
+    both = evolve(config, objects=(*config.objects, *config.edits, *workloads))
+    before = set(map(kind_and_key_of, assume_storage(config)))
+    live = (each.obj for each in upgrade.running.values() if each.is_live)
+    listed = {(obj.kind, obj.metadata.namespace) for obj in live if obj.metadata.namespace}
+
+    def is_assumed(obj: Any) -> bool:
+        if obj.kind == StorageClass.kind:
+            return not any(is_typo(obj.metadata.name, name) for name in class_names)
+        return kind_and_key_of(obj) in before or (obj.kind, obj.metadata.namespace) not in listed
+
+    assumed = tuple(filter(is_assumed, assume_storage(both)))
+    return evolve(as_default_cluster(config), assumed_objects=assumed)
 
 
 def _with_cluster_ip(obj: Any, number: int) -> Any:

@@ -10,6 +10,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import mark_if_unattached
+from wavetank.manifests.inventory.default_cluster import spread_honours_taints
 from wavetank.manifests.inventory.devices import simulation_dra_objects
 from wavetank.manifests.inventory.failing_containers import failing_images
 from wavetank.manifests.inventory.initial_objects import (
@@ -93,21 +94,12 @@ def build_kube_config(manifests: Manifests, *, for_solver: bool = True) -> tuple
         images=(*new_images, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
         extra_controllers=(CORDON_TAINT_CONTROLLER.name,)
-        if _spread_honours_taints(manifests)
+        if any(spread_honours_taints(each.spec) for each in all_pod_sources(manifests))
         else (),
         granted=find_external_dependencies(manifests.objects),
     )
     record_origins(config.objects, manifests)
     return config, not manifests.of_kind("Node")
-
-
-def _spread_honours_taints(manifests: Manifests) -> bool:
-    """Return whether a topology spread honours taints. No other rule needs the cordon taint."""
-    return any(
-        spread.node_taints_policy == "Honor"
-        for workload in all_pod_sources(manifests)
-        for spread in workload.spec.topology_spread_constraints
-    )
 
 
 @frozen

@@ -18,6 +18,7 @@ from wavetank.manifests.origins import record_origins
 from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.apiserver.admission.simulated_webhooks import (
@@ -46,6 +47,15 @@ def load_machine_cluster(paths: Sequence[str]) -> ManifestModel:
         if has_running_pods(manifests):
             loaded = evolve(loaded, left_out=(*loaded.left_out, _DUMP_WITHOUT_NODES))
     loaded = _with_in_cluster_webhooks(loaded)
+    given = set(map(kind_and_key_of, manifests.objects))
+    classes = (
+        f"{kind_and_key_of(each)} (value {each.value})"
+        for each in loaded.config.objects
+        if isinstance(each, PriorityClass) and kind_and_key_of(each) not in given
+    )
+    if assumed := ", ".join(classes):
+        note = f"not in the manifests, and assumed: {assumed}"
+        loaded = evolve(loaded, made_up=(*loaded.made_up, note))
     record_origins(loaded.config.objects, manifests)
     return loaded
 

@@ -32,7 +32,7 @@ from wavetank.model.api.volume_binding import (
     volume_affinity_terms,
     waits_for_first_consumer,
 )
-from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.cluster.config import GIB, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
@@ -332,18 +332,6 @@ def describe_generated_nodes(nodes: Sequence[Node]) -> str:
         f"no Nodes in the manifests: generated {len(nodes)} "
         f"nodes, n1 to {last} (each {size}){suffix}"
     )
-
-
-def with_default_spreading(config: KubeConfig, manifests: Manifests) -> KubeConfig:
-    """Let the scheduler spread each workload's pods over generated nodes, as kube-scheduler does.
-
-    Otherwise their order and the other workloads would decide whether they share a node.
-    """
-    workloads = all_pod_sources(manifests)
-    may_crowd = len(workloads) > 1 and any(each.replicas > 1 for each in workloads)
-    if config.schedulers or manifests.of_kind("Node") or not may_crowd:
-        return config
-    return evolve(config, schedulers=(SchedulerConfig(),))
 
 
 def build_scheduler_configs(manifests: Manifests) -> tuple[SchedulerConfig, ...]:

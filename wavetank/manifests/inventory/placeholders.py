@@ -11,10 +11,11 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
-from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
 from wavetank.model.api.volume_binding import (
     BETA_STORAGE_CLASS_ANNOTATION,
     DEFAULT_CLASS_ANNOTATION,
+    is_default_class,
     storage_class_name_of,
 )
 from wavetank.model.frozen_map import FrozenMap
@@ -36,15 +37,23 @@ DEFAULT_STORAGE_CLASS = StorageClass(
 def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     """Generate the StorageClasses that claims name and the input lacks.
 
-    Generate none if the input has no volume or class, since storage is then not simulated. Also
-    generate none if it has nodes, since it then describes the whole cluster. The class of a given
-    volume has no provisioner, unless that volume has a CSI driver.
+    Generate none if the input has no volume or class, or if it has nodes. A default cluster then
+    assumes them (``assumed_storage.py``).
     """
-    volumes = manifests.of_kind("PersistentVolume")
-    classes = manifests.of_kind("StorageClass")
-    if manifests.of_kind("Node") or not (volumes or classes):
+    has_storage = manifests.of_kind("PersistentVolume") or manifests.of_kind("StorageClass")
+    if manifests.of_kind("Node") or not has_storage:
         return ()
-    claims = manifests.of_kind("PersistentVolumeClaim")
+    return missing_storage_classes(manifests, manifests.of_kind("PersistentVolumeClaim"))
+
+
+def missing_storage_classes(
+    manifests: Manifests, claims: Sequence[PersistentVolumeClaim]
+) -> tuple[StorageClass, ...]:
+    """Return a placeholder for each missing class of these claims, and of the claim templates.
+
+    The class of a given volume has no provisioner, unless that volume has a CSI driver.
+    """
+    volumes, classes = manifests.of_kind("PersistentVolume"), manifests.of_kind("StorageClass")
     wanted = {
         storage_class_name_of(each) for each in claims if not each.spec.rest.get("volumeName")
     }
@@ -56,14 +65,11 @@ def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
                     BETA_STORAGE_CLASS_ANNOTATION, (claim.get("spec") or {}).get("storageClassName")
                 )
             )
-    has_default = any(
-        each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
-    )
     manual = {storage_class_name_of(each) for each in volumes if "csi" not in each.spec.rest}
     present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
     generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
-    if None in wanted and not has_default:
+    if None in wanted and not any(map(is_default_class, classes)):
         generated.append(DEFAULT_STORAGE_CLASS)
     return tuple(generated)
 

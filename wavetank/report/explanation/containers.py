@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.manifests.inventory.assumed_storage import has_assumed_driver
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.pod import Container, Pod, Probe
 from wavetank.model.api.quantity import format_bytes
@@ -30,6 +31,10 @@ from wavetank.model.machines.listening import is_responsive
 from wavetank.model.machines.machine import Sandbox
 from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
 from wavetank.report.explanation.history import History, Step
+
+_ASSUMED_ATTACHMENT = (
+    " (assumed: its storage attaches to one node at a time; add your StorageClass if it does not)"
+)
 
 
 def sandbox_of(plane: ControlPlane, pod: Pod) -> Sandbox | None:
@@ -130,7 +135,8 @@ class _ContainerExplainer:
                 volume = plane.stored_object("PersistentVolume", each)
                 if each in words and not is_multi_attach_allowed(volume):
                     state = "" if node.status.ready == "True" else ", which is not Ready,"
-                    return f"; node {name}{state} still holds it"
+                    assumed = _ASSUMED_ATTACHMENT if has_assumed_driver(volume) else ""
+                    return f"; node {name}{state} still holds it{assumed}"
         return ""
 
     def _bad_image(self) -> Cause:

@@ -79,7 +79,8 @@ def with_placement(
     running = [obj for unit in graph.workloads if unit in kept for obj in _adopted(graph, unit)]
     objects = {kind_and_key_of(each): each for each in sliced.objects}
     if is_pvc_binding_enabled(sliced):
-        objects |= {kind_and_key_of(e): e for e in _claims(graph.plane, running, objects)}
+        known = {kind_and_key_of(each): each for each in sliced.assumed_objects} | objects
+        objects |= {kind_and_key_of(e): e for e in _claims(graph.plane, running, known)}
     names = [each.metadata.name for each in sliced.nodes if used[each.metadata.name]]
     return evolve(
         sliced,

@@ -6,13 +6,18 @@ the same as one that had the higher limit from the start, and its trace replays 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import attrs
 
 from wavetank.core.runs.run import Run
-from wavetank.core.variants.restrictions import MAINTENANCE_OPERATIONS, fault_budget_field
+from wavetank.core.variants.restrictions import (
+    MAINTENANCE_OPERATIONS,
+    cluster_config,
+    fault_budget_field,
+)
+from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import Faults
@@ -94,6 +99,20 @@ def with_extra_controller(run: Run[Any], name: str) -> Run[Any]:
         return {"extra_controllers": (*value.extra_controllers, name)} if is_config else {}
 
     return replayed_from_start(_with_raised_limits(run, change))
+
+
+def with_parts_for_edits(run: Run[Any], *, is_new: bool, coming: Sequence[Any] = ()) -> Run[Any]:
+    """Return the run as it is if its cluster has had what its edits and patches need all along.
+
+    ``is_new`` says that they may need more controllers or informers. ``coming`` are objects that
+    are about to be applied, and so need not be assumed.
+    """
+    config = cluster_config(run.config)
+    assert config is not None
+    fields = default_cluster_fields(config, coming) if config.default_cluster else {}
+    if fields:
+        run = _with_raised_limits(run, lambda v: fields if isinstance(v, KubeConfig) else {})
+    return replayed_from_start(run) if fields or is_new else run
 
 
 def replayed_from_start(run: Run[Any]) -> Run[Any]:

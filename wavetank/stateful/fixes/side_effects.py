@@ -15,6 +15,7 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.variants.convergence import pending_work
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.placeholders import next_rollout_image
 from wavetank.model.api.meta import controller_of, key_of
@@ -35,7 +36,7 @@ _ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")
 
 def find_side_effects(manifests: Manifests, workloads: Sequence[str]) -> list[str]:
     """Return what goes wrong, such as ``blocks a drain at Deployment web``."""
-    config = build_kube_config(without_finished_and_hooks(manifests))[0]
+    config = as_default_cluster(build_kube_config(without_finished_and_hooks(manifests))[0])
     config = evolve(config, timely_heartbeats=True, user_operations=None)
     start = _settle(model_named("kube").start(config))
     found = [f"leaves a pod of {name} unschedulable" for name in _unscheduled(start)]

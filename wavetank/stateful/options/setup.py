@@ -34,6 +34,8 @@ from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster, resolve_quorums
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
@@ -114,12 +116,15 @@ class MachineSetup:
     defers_built_ins: bool = False
 
 
-def load_machine_setup(machine: Any) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+def load_machine_setup(machine: Any, *, default_cluster: bool = True) -> MachineSetup:
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
+
+    ``default_cluster`` is false only to replay a trace that was saved without that field.
+    """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine)
+        return _build_machine_setup(machine, default_cluster)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -131,7 +136,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any) -> MachineSetup:
+def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
     load_extensions()
     doubts = (*check_class(machine), *describe_shadowed(machine))
     own = definitions_of(machine)
@@ -143,8 +148,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         raise BadInput(f"defect {defect.id} is in the {defect.model} model, not in {model.name}")
     config = machine.config
     if config is None:
-        is_prepared = defect is not None and defect.model == model.name and defect.config
-        config = defect.config if defect and is_prepared else model.config()
+        has_config = defect is not None and defect.model == model.name and defect.config
+        config = defect.config if defect and has_config else model.config()
     if not isinstance(config, model.config):
         raise BadInput(f"config: expected a {model.config.__name__}, found {config!r:.60}")
     has_cluster = cluster_config(config) is not None
@@ -163,6 +168,11 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
     if cluster is not None and quorums:
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
+    # A defect and a generated cluster come with the components that they are about.
+    is_prepared = defect is not None and config is defect.config
+    if default_cluster and cluster and not is_prepared and not generates_clusters(machine):
+        config = with_cluster_config(config, **default_cluster_fields(cluster))
+        notes += tuple(describe_assumed_storage(cluster_config(config) or cluster))
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from contextvars import ContextVar
 from enum import Enum, auto
 from functools import cached_property
@@ -15,6 +15,8 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -77,8 +79,9 @@ class MachineTest:
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
     """
 
-    def __init__(self, machine: type[ModelMachine[Any]]) -> None:
+    def __init__(self, machine: type[ModelMachine[Any]], *, default_cluster: bool = True) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
+        self._default_cluster = default_cluster
         self.timelines: TimelineOutcome | None = None
         self.failed_timeline: TimelineOutcome | None = None
         self.availability = WorstAvailability()
@@ -112,7 +115,9 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine)
+                self._setup = load_machine_setup(
+                    self.machine, default_cluster=self._default_cluster
+                )
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):
@@ -191,6 +196,14 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
         yield test
     finally:
         _RUNNING_TEST.reset(token)
+
+
+def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> AbstractContextManager[Any]:
+    """Make the instances that the block constructs a default cluster only if the trace's is one."""
+    cluster = cluster_config(trace.config)
+    if cluster is None or cluster.default_cluster:
+        return nullcontext()
+    return running(MachineTest(machine, default_cluster=False))
 
 
 def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:

@@ -1,0 +1,183 @@
+"""The storage that a default cluster is assumed to have, where the manifests leave it open.
+
+An assumed StorageClass binds at once, in any access mode and to no zone. It attaches its volumes,
+unless its name is that of a file system or of local disks (``attachments.py``). A missing claim or
+volume is assumed to exist, as a missing ConfigMap is.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.plurals import join_first
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import mark_if_unattached, needs_attachment
+from wavetank.manifests.inventory.placeholders import (
+    DEFAULT_STORAGE_CLASS,
+    PLACEHOLDER_PROVISIONER,
+    missing_storage_classes,
+)
+from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.meta import ObjectMeta, key_of, split_namespace_key
+from wavetank.model.api.pod import ResourceRequirements
+from wavetank.model.api.storage import (
+    PersistentVolume,
+    PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
+    PersistentVolumeSpec,
+    StorageClass,
+)
+from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, pod_claim_keys
+from wavetank.model.api.volume_binding import (
+    access_modes_of,
+    find_matching_volumes,
+    is_default_class,
+    requested_storage_bytes,
+    storage_class_name_of,
+    with_claim_ref,
+)
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.semantic_types import Uid
+
+PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
+"""Marks an assumed claim or volume."""
+
+MAX_NAMED = 3
+"""The most objects that a note names."""
+
+
+def assume_storage(config: KubeConfig, coming: Sequence[Any] | None = None) -> tuple[Any, ...]:
+    """Return ``config.assumed_objects``, followed by what its objects and ``coming`` still lack.
+
+    ``coming`` is None before the start. Only then are claims and volumes assumed: an object that is
+    applied later waits for them.
+    """
+    assumed = list(config.assumed_objects)
+
+    def known() -> Manifests:
+        return Manifests((*assumed, *config.objects, *config.edits, *(coming or ())))
+
+    if coming is None:
+        assumed += _missing_claims(known(), config.objects, config.running or ())
+        initial = [obj for obj in (*assumed, *config.objects) if obj.kind == _CLAIM]
+        assumed += _missing_volumes(known(), initial)
+    given = known()
+    volumes = given.of_kind(PersistentVolume.kind)
+    # A cluster that has a volume without a class for such a claim has no default class.
+    claims = [
+        each
+        for each in given.of_kind(_CLAIM)
+        if storage_class_name_of(each) or not find_matching_volumes(each, None, volumes, None)
+    ]
+    assumed += (mark_if_unattached(given, each) for each in missing_storage_classes(given, claims))
+    has_binder = assumed or volumes or given.of_kind(StorageClass.kind)
+    if not has_binder and _uses_claims(given, config):
+        assumed.append(DEFAULT_STORAGE_CLASS)
+    return tuple(assumed)
+
+
+_CLAIM = PersistentVolumeClaim.kind
+
+
+def _uses_claims(given: Manifests, config: KubeConfig) -> bool:
+    return any(_mounted_claim_keys(given.objects)) or any(
+        patch.mentions("persistentVolumeClaim") for patch in config.patches
+    )
+
+
+def _mounted_claim_keys(objects: Sequence[Any]) -> Iterator[str]:
+    for pod in filter(None, map(representative_pod, objects)):
+        yield from pod_claim_keys(pod)
+
+
+def _missing_claims(
+    given: Manifests, objects: Sequence[Any], running: Sequence[Any]
+) -> Iterator[PersistentVolumeClaim]:
+    """Yield a claim for each one that pods mount, unless it exists or a StatefulSet creates it."""
+    prefixes = {
+        f"{owner.metadata.namespace}/{name}-{owner.metadata.name}"
+        for owner in given.of_kind("StatefulSet")
+        for template in owner.spec.volume_claim_templates
+        for name in [string_field(nested_object(template, "metadata"), "name")]
+    }
+    keys = {
+        key for key in _mounted_claim_keys(objects) if re.sub(r"-\d+$", "", key) not in prefixes
+    }
+    keys.update(_mounted_claim_keys(running))
+    for key in sorted(keys.difference(map(key_of, given.of_kind(_CLAIM)))):
+        namespace, name = split_namespace_key(key)
+        spec = PersistentVolumeClaimSpec(
+            ResourceRequirements(FrozenMap({"storage": 1})),
+            "",
+            UntypedFields({"accessModes": ("ReadWriteMany",), "volumeName": _volume_name(key)}),
+        )
+        annotations = FrozenMap({PLACEHOLDER_ANNOTATION: "true"})
+        yield PersistentVolumeClaim(ObjectMeta(name, namespace, annotations=annotations), spec)
+
+
+def _volume_name(claim_key: str) -> str:
+    return f"volume-of-{claim_key.replace('/', '.')}"
+
+
+def _missing_volumes(given: Manifests, claims: Sequence[Any]) -> Iterator[PersistentVolume]:
+    """Yield a volume for each claim that names a missing one, or that no class provisions."""
+    volumes = given.of_kind(PersistentVolume.kind)
+    names = {each.metadata.name for each in volumes}
+    has_classless = not all(map(storage_class_name_of, volumes))
+    for claim in claims:
+        name, class_name = claim.spec.rest.get("volumeName"), storage_class_name_of(claim)
+        if name in names or (not name and (class_name != "" or has_classless)):
+            continue
+        name, annotations = name or _volume_name(key_of(claim)), {PLACEHOLDER_ANNOTATION: "true"}
+        if not class_name or not needs_attachment(given, claim):
+            annotations[NO_ATTACH_ANNOTATION] = "true"
+        fields = {
+            "accessModes": access_modes_of(claim),
+            "csi": FrozenMap({"driver": PLACEHOLDER_PROVISIONER, "volumeHandle": name}),
+            "volumeMode": claim.spec.rest.get("volumeMode", "Filesystem"),
+        }
+        capacity = FrozenMap({"storage": requested_storage_bytes(claim)})
+        volume = PersistentVolume(
+            ObjectMeta(name, "", annotations=FrozenMap(annotations)),
+            PersistentVolumeSpec(capacity, class_name or "", UntypedFields(fields)),
+        )
+        yield with_claim_ref(volume, evolve(claim, metadata=evolve(claim.metadata, uid=Uid(""))))
+
+
+def is_placeholder(obj: Any) -> bool:
+    """Return whether the object is an assumed StorageClass, claim or volume."""
+    if isinstance(obj, StorageClass):
+        return obj.provisioner == PLACEHOLDER_PROVISIONER
+    return obj is not None and PLACEHOLDER_ANNOTATION in obj.metadata.annotations
+
+
+def has_assumed_driver(volume: PersistentVolume | None) -> bool:
+    """Return whether a volume is assumed, or comes from an assumed class."""
+    csi = volume and nested_object(volume.spec.rest, "csi")
+    return bool(csi and string_field(csi, "driver") == PLACEHOLDER_PROVISIONER)
+
+
+def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
+    """Yield a note for each way in which the cluster's storage is assumed."""
+    placeholders = list(filter(is_placeholder, (*config.assumed_objects, *config.objects)))
+    implied = {each.spec.rest["volumeName"] for each in placeholders if each.kind == _CLAIM}
+    names_by_note: dict[str, list[str]] = {}
+    for obj in placeholders:
+        is_attached = obj.kind != _CLAIM and NO_ATTACH_ANNOTATION not in obj.metadata.annotations
+        use = "a ReadWriteOnce volume attaches to one node at a time"
+        use = use if is_attached else "all nodes can mount a volume at once"
+        name, binding = kind_and_key_of(obj), "bound"
+        if isinstance(obj, StorageClass):
+            name = "the default StorageClass" if is_default_class(obj) else name
+            binding = "Immediate binding, any access mode"
+        if obj.kind != PersistentVolume.kind or obj.metadata.name not in implied:
+            names_by_note.setdefault(f"{binding}, not zonal; {use}", []).append(name)
+    for note, names in names_by_note.items():
+        yield f"not in the manifests, and assumed: {join_first(names, MAX_NAMED)} ({note})"
