@@ -62,6 +62,7 @@ from wavetank.core.support.deadlines import time_limit
 from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.assumed_storage import without_assumed_attachment
 from wavetank.manifests.inventory.configuration import (
     build_kube_config,
     describe_excess_pods,
@@ -299,7 +300,7 @@ def check_manifests(
     if focus is not None:
         part = restrict_manifests(manifests, dependency_graph_of(manifests).around(focus))
     config, has_generated_nodes = build_kube_config(part)
-    config = as_default_cluster(config)
+    config = without_assumed_attachment(as_default_cluster(config))
     config, limit = options.conditions.of(with_capped_job_completions(config)), options.limit
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.

@@ -22,6 +22,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit, edit_manifests, edit_objects
+from wavetank.manifests.inventory.assumed_storage import without_assumed_attachment
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.workloads import top_level_workloads
@@ -146,6 +147,7 @@ def _finding_recurs(
         with_capped_job_completions(build_kube_config(manifests)[0]), nodes=full_config.nodes
     )
     config = as_default_cluster(evolve(config, schedulers=full_config.schedulers))
+    config = without_assumed_attachment(config)
     if is_large_cluster(config):
         return False
     found: Iterator[ManifestFinding]

@@ -12,7 +12,7 @@ from wavetank.checks.small_cluster import build_small_cluster_config, estimate_p
 from wavetank.checks.upgrade.patches import compute_upgrade_patch
 from wavetank.checks.upgrade.plan import ObjectChange, Upgrade
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.assumed_storage import assume_storage
+from wavetank.manifests.inventory.assumed_storage import assume_storage, without_assumed_attachment
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
@@ -150,7 +150,7 @@ def _as_default_cluster(config: KubeConfig, upgrade: Upgrade, class_names: list[
         return kind_and_key_of(obj) in before or (obj.kind, obj.metadata.namespace) not in listed
 
     assumed = tuple(filter(is_assumed, assume_storage(both)))
-    return evolve(as_default_cluster(config), assumed_objects=assumed)
+    return without_assumed_attachment(evolve(as_default_cluster(config), assumed_objects=assumed))
 
 
 def _with_cluster_ip(obj: Any, number: int) -> Any:

@@ -15,7 +15,12 @@ from attrs import evolve
 
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.attachments import mark_if_unattached, needs_attachment
+from wavetank.manifests.inventory.attachments import (
+    BLOCK_STORAGE,
+    as_unattached,
+    mark_if_unattached,
+    needs_attachment,
+)
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     PLACEHOLDER_PROVISIONER,
@@ -156,6 +161,23 @@ def is_placeholder(obj: Any) -> bool:
     if isinstance(obj, StorageClass):
         return obj.provisioner == PLACEHOLDER_PROVISIONER
     return obj is not None and PLACEHOLDER_ANNOTATION in obj.metadata.annotations
+
+
+def without_assumed_attachment(config: KubeConfig) -> KubeConfig:
+    """Return the configuration in which assumed storage attaches only if its name says so.
+
+    ``check`` simulates this, so that a failure of a simulation never rests on the assumption. Its
+    rules for shared claims report what attachment would break, and say that they assume it.
+    """
+
+    def adapted(obj: Any) -> Any:
+        if not is_placeholder(obj) or obj.kind == _CLAIM:
+            return obj
+        name = obj.metadata.name if isinstance(obj, StorageClass) else storage_class_name_of(obj)
+        return obj if BLOCK_STORAGE.search(name or "") else as_unattached(obj)
+
+    assumed = tuple(map(adapted, config.assumed_objects))
+    return evolve(config, objects=tuple(map(adapted, config.objects)), assumed_objects=assumed)
 
 
 def has_assumed_driver(volume: PersistentVolume | None) -> bool:

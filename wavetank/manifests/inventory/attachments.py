@@ -35,7 +35,8 @@ UNATTACHED_STORAGE = re.compile(
 SINGLE_NODE_ACCESS_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """The access modes that tie all pods of a claim to one node."""
 
-_BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|managed|cinder|disk")
+BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|managed|cinder|disk")
+"""Matches the names of StorageClasses whose volumes are certainly attached."""
 
 
 def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
@@ -47,7 +48,7 @@ def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool
     # A default class counts only in the claim's own cluster.
     if storage_class_name_of(claim) is None:
         sources = [each for each in sources if not releases.may_be_alternatives(each, claim)]
-    return bool(sources or _BLOCK_STORAGE.search(storage_class_name_of(claim) or ""))
+    return bool(sources or BLOCK_STORAGE.search(storage_class_name_of(claim) or ""))
 
 
 def _driver_requires_attach(manifests: Manifests, driver: str) -> bool:
@@ -109,8 +110,11 @@ def mark_if_unattached(manifests: Manifests, obj: Any) -> Any:
         )
     else:
         return obj
-    if not is_unattached:
-        return obj
+    return as_unattached(obj) if is_unattached else obj
+
+
+def as_unattached(obj: Any) -> Any:
+    """Return a StorageClass, volume or claim with the mark that no pod waits for an attachment."""
     annotations = obj.metadata.annotations.set(NO_ATTACH_ANNOTATION, "true")
     return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
 
