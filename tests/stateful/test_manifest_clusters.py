@@ -81,8 +81,9 @@ def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
         return Drained
 
     with monkeypatch.context() as patch:
-        name = "wavetank.manifests.inventory.configuration._spread_honours_taints"
-        patch.setattr(name, lambda manifests: False)
+        for module in ("configuration", "default_cluster"):
+            name = f"wavetank.manifests.inventory.{module}.spread_honours_taints"
+            patch.setattr(name, lambda spec: False)
         trace = counterexample(machine())
     assert trace.config.extra_controllers == ()
     assert machine().replay_trace(trace).outcome == "same"

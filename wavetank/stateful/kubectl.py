@@ -13,7 +13,7 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.manifests.inventory.assumed_storage import is_placeholder
+from wavetank.manifests.inventory.placeholders import is_placeholder
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name

@@ -24,6 +24,8 @@ from wavetank.manifests.inventory.attachments import (
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     PLACEHOLDER_PROVISIONER,
+    as_placeholder,
+    is_placeholder,
     missing_storage_classes,
 )
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
@@ -51,11 +53,10 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 
-PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
-"""Marks an assumed claim or volume."""
-
 MAX_NAMED = 3
 """The most objects that a note names."""
+
+_CLAIM = PersistentVolumeClaim.kind
 
 
 def assume_storage(config: KubeConfig, coming: Sequence[Any] | None = None) -> tuple[Any, ...]:
@@ -84,11 +85,8 @@ def assume_storage(config: KubeConfig, coming: Sequence[Any] | None = None) -> t
     assumed += (mark_if_unattached(given, each) for each in missing_storage_classes(given, claims))
     has_binder = assumed or volumes or given.of_kind(StorageClass.kind)
     if not has_binder and _uses_claims(given, config):
-        assumed.append(DEFAULT_STORAGE_CLASS)
+        assumed.append(as_placeholder(DEFAULT_STORAGE_CLASS))
     return tuple(assumed)
-
-
-_CLAIM = PersistentVolumeClaim.kind
 
 
 def _uses_claims(given: Manifests, config: KubeConfig) -> bool:
@@ -123,8 +121,7 @@ def _missing_claims(
             "",
             UntypedFields({"accessModes": ("ReadWriteMany",), "volumeName": _volume_name(key)}),
         )
-        annotations = FrozenMap({PLACEHOLDER_ANNOTATION: "true"})
-        yield PersistentVolumeClaim(ObjectMeta(name, namespace, annotations=annotations), spec)
+        yield as_placeholder(PersistentVolumeClaim(ObjectMeta(name, namespace), spec))
 
 
 def _volume_name(claim_key: str) -> str:
@@ -140,27 +137,17 @@ def _missing_volumes(given: Manifests, claims: Sequence[Any]) -> Iterator[Persis
         name, class_name = claim.spec.rest.get("volumeName"), storage_class_name_of(claim)
         if name in names or (not name and (class_name != "" or has_classless)):
             continue
-        name, annotations = name or _volume_name(key_of(claim)), {PLACEHOLDER_ANNOTATION: "true"}
-        if not class_name or not needs_attachment(given, claim):
-            annotations[NO_ATTACH_ANNOTATION] = "true"
+        name = name or _volume_name(key_of(claim))
         fields = {
             "accessModes": access_modes_of(claim),
             "csi": FrozenMap({"driver": PLACEHOLDER_PROVISIONER, "volumeHandle": name}),
             "volumeMode": claim.spec.rest.get("volumeMode", "Filesystem"),
         }
         capacity = FrozenMap({"storage": requested_storage_bytes(claim)})
-        volume = PersistentVolume(
-            ObjectMeta(name, "", annotations=FrozenMap(annotations)),
-            PersistentVolumeSpec(capacity, class_name or "", UntypedFields(fields)),
-        )
-        yield with_claim_ref(volume, evolve(claim, metadata=evolve(claim.metadata, uid=Uid(""))))
-
-
-def is_placeholder(obj: Any) -> bool:
-    """Return whether the object is an assumed StorageClass, claim or volume."""
-    if isinstance(obj, StorageClass):
-        return obj.provisioner == PLACEHOLDER_PROVISIONER
-    return obj is not None and PLACEHOLDER_ANNOTATION in obj.metadata.annotations
+        spec = PersistentVolumeSpec(capacity, class_name or "", UntypedFields(fields))
+        volume = as_placeholder(PersistentVolume(ObjectMeta(name, ""), spec))
+        volume = with_claim_ref(volume, PersistentVolumeClaim(evolve(claim.metadata, uid=Uid(""))))
+        yield volume if class_name and needs_attachment(given, claim) else as_unattached(volume)
 
 
 def without_assumed_attachment(config: KubeConfig) -> KubeConfig:
@@ -178,12 +165,6 @@ def without_assumed_attachment(config: KubeConfig) -> KubeConfig:
 
     assumed = tuple(map(adapted, config.assumed_objects))
     return evolve(config, objects=tuple(map(adapted, config.objects)), assumed_objects=assumed)
-
-
-def has_assumed_driver(volume: PersistentVolume | None) -> bool:
-    """Return whether a volume is assumed, or comes from an assumed class."""
-    csi = volume and nested_object(volume.spec.rest, "csi")
-    return bool(csi and string_field(csi, "driver") == PLACEHOLDER_PROVISIONER)
 
 
 def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import ObjectMeta
@@ -24,6 +26,9 @@ from wavetank.model.kubelet.status_manager import readiness_gate_types
 
 PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""
+
+PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
+"""Marks a StorageClass, claim or volume that stands for one which the input lacks."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
     ObjectMeta(
@@ -71,7 +76,18 @@ def missing_storage_classes(
     generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
     if None in wanted and not any(map(is_default_class, classes)):
         generated.append(DEFAULT_STORAGE_CLASS)
-    return tuple(generated)
+    return tuple(map(as_placeholder, generated))
+
+
+def as_placeholder(obj: Any) -> Any:
+    """Return a StorageClass, claim or volume with the mark that it is assumed."""
+    annotations = obj.metadata.annotations.set(PLACEHOLDER_ANNOTATION, "true")
+    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
+
+
+def is_placeholder(obj: Any) -> bool:
+    """Return whether the object is an assumed StorageClass, claim or volume."""
+    return obj is not None and PLACEHOLDER_ANNOTATION in obj.metadata.annotations
 
 
 KIND_BY_CLASS_NAME_FIELD = {

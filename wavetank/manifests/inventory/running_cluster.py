@@ -40,7 +40,7 @@ from wavetank.model.api.meta import ObjectMeta, OwnerReference, controller_of, i
 from wavetank.model.api.node import IS_READY, READY, Node
 from wavetank.model.api.pod import Pod, PodStatus, is_terminal
 from wavetank.model.api.quota import PriorityClass
-from wavetank.model.api.volume_binding import SELECTED_NODE_ANNOTATION, claim_ref_of
+from wavetank.model.api.volume_binding import SELECTED_NODE_ANNOTATION
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster_import import UNREADY_GATE
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL, has_same_template
@@ -244,11 +244,9 @@ class _DumpedCluster:
                         yield f"{pod.metadata.namespace}/{source['claimName']}", pod.spec.node_name
 
     def _require_claims(self, mounted: dict[str, str]) -> None:
-        """Raise ``BadInput`` if the dump has the volume of a mounted claim, but not the claim."""
+        """Raise ``BadInput`` if storage is simulated, and a pod would wait for a missing claim."""
         dump = self._dump
-        bound = {claim_ref_of(each)[0] for each in dump.of_kind("PersistentVolume")}
-        claims = set(map(key_of, dump.of_kind("PersistentVolumeClaim")))
-        missing = sorted(bound.intersection(mounted) - claims)
+        missing = sorted(mounted.keys() - map(key_of, dump.of_kind("PersistentVolumeClaim")))
         if not (dump.of_kind("StorageClass") or dump.of_kind("PersistentVolume")):
             for key in mounted:
                 self._assume("the dump has no volumes, so claims tie no pod to a zone", key)

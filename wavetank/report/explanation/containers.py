@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.manifests.inventory.assumed_storage import has_assumed_driver
+from wavetank.manifests.inventory.placeholders import is_placeholder
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.pod import Container, Pod, Probe
 from wavetank.model.api.quantity import format_bytes
@@ -135,7 +135,10 @@ class _ContainerExplainer:
                 volume = plane.stored_object("PersistentVolume", each)
                 if each in words and not is_multi_attach_allowed(volume):
                     state = "" if node.status.ready == "True" else ", which is not Ready,"
-                    assumed = _ASSUMED_ATTACHMENT if has_assumed_driver(volume) else ""
+                    of = volume and plane.stored_object(
+                        "StorageClass", volume.spec.storage_class_name
+                    )
+                    assumed = _ASSUMED_ATTACHMENT if any(map(is_placeholder, (volume, of))) else ""
                     return f"; node {name}{state} still holds it{assumed}"
         return ""
 
