@@ -275,8 +275,8 @@ def _has_pod_class(request: Request, cache: WatchCache) -> bool:
     kind, key = request_target(request)
     if kind != "Pod":
         return False
-    cached = cache.objects.get(kind, {}).get(key)
-    pod = request.obj if isinstance(request, Create) else cached and cached.obj
+    cached = cache.objects[kind].get(key) if kind in cache.objects else None
+    pod: Any = request.obj if isinstance(request, Create) else cached and cached.obj
     return pod is not None and bool(
         pod.spec.priority or pod.spec.overhead or not _POD_CLASS_FIELDS.isdisjoint(pod.spec.rest)
     )

@@ -169,7 +169,8 @@ def without_assumed_attachment(config: KubeConfig) -> KubeConfig:
 
 def describe_assumed_storage(config: KubeConfig) -> Iterator[str]:
     """Yield a note for each way in which the cluster's storage is assumed."""
-    placeholders = list(filter(is_placeholder, (*config.assumed_objects, *config.objects)))
+    objects: tuple[Any, ...] = (*config.assumed_objects, *config.objects)
+    placeholders = list(filter(is_placeholder, objects))
     implied = {each.spec.rest["volumeName"] for each in placeholders if each.kind == _CLAIM}
     names_by_note: dict[str, list[str]] = {}
     for obj in placeholders:
