@@ -21,7 +21,8 @@ of three classes.
 | --- | --- |
 | Modelled | A component of the [model](../kubernetes-model.md) reads it and acts on it. |
 | No effect | Kubernetes only stores it, or hands it to the program in the container. If it \
-changes what that program does, declare a [`Behaviour`](../kubernetes-model.md#container-behaviour). |
+changes what that program does, declare a \
+[`Behaviour`](../kubernetes-model.md#container-behaviour). |
 | Ignored | It can affect availability in a real cluster, but does not in the model. |
 
 A test or `check` that passes prints `ignored fields:` with each ignored field that does not have \

@@ -24,7 +24,7 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import CheckResult
-from wavetank.checks.scope import encode_scope, format_scope
+from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.trace import Trace
 from wavetank.manifests.confinement import Confinement
@@ -282,7 +282,8 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     timelines = (
         f"\noperation timelines: {checked.timelines.describe()}" if checked.timelines else ""
     )
-    Xml.SubElement(suite, "system-out").text = format_scope(checked) + timelines
+    unmodelled = "".join(f"\n{label}: {text}" for label, text in describe_unmodelled_input(checked))
+    Xml.SubElement(suite, "system-out").text = format_scope(checked) + timelines + unmodelled
     for element in suite.iter():
         element.text = element.text and escape_output(element.text)
         element.attrib = {name: escape_output(value) for name, value in element.items()}

@@ -20,6 +20,8 @@ ObjectMeta:
     name namespace generateName labels ownerReferences finalizers uid resourceVersion generation
     creationTimestamp deletionTimestamp deletionGracePeriodSeconds
     annotations=controller.kubernetes.io/pod-deletion-cost
+    annotations=service.kubernetes.io/topology-mode
+    annotations=service.kubernetes.io/topology-aware-hints
     annotations=kubectl.kubernetes.io/restartedAt
   no effect: annotations managedFields selfLink
   ignored:
@@ -30,7 +32,6 @@ ObjectMeta:
     No node autoscaler or descheduler obeys it: >
       annotations=cluster-autoscaler.kubernetes.io/* annotations=karpenter.sh/do-not-*
       annotations=descheduler.alpha.kubernetes.io/*
-    It gives no hints: annotations=service.kubernetes.io/topology-*
     Nothing restarts pods when their configuration changes: annotations=*reloader.stakater.com/*
     All load balancers behave alike: >
       annotations=service.beta.kubernetes.io/* annotations=cloud.google.com/*
@@ -168,8 +169,8 @@ WindowsSecurityContextOptions:
 # Volumes
 
 Volume:
-  modelled: name persistentVolumeClaim configMap secret projected hostPath
-  no effect: emptyDir downwardAPI
+  modelled: name persistentVolumeClaim configMap secret projected hostPath emptyDir
+  no effect: downwardAPI
   ignored:
     No claim is created for it, except under serve: ephemeral
     It is mounted at once, and needs no attachment or server: >
@@ -269,9 +270,7 @@ CrossVersionObjectReference:
   no effect: apiVersion
   ignored: {It is not scaled: kind=ReplicationController}
 HorizontalPodAutoscalerBehavior: {modelled: scaleUp scaleDown}
-HPAScalingRules:
-  modelled: policies selectPolicy stabilizationWindowSeconds
-  ignored: {The tolerance is always 10 %: tolerance}
+HPAScalingRules: {modelled: policies selectPolicy stabilizationWindowSeconds tolerance}
 HPAScalingPolicy: {modelled: type value periodSeconds}
 MetricSpec: {modelled: type resource containerResource pods object external}
 ResourceMetricSource: {modelled: name target}
