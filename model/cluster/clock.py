@@ -16,6 +16,7 @@ from wavetank.model.client.flags import FLAG_DEFAULTS
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.endpoint_lag import propagation_delays, record_propagation
+from wavetank.model.cluster.health_checks import health_check_delays, record_health_checks
 from wavetank.model.cluster.initial_state import start_optional_controller
 from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
 from wavetank.model.cluster.processes import fire_due_timers
@@ -81,6 +82,8 @@ def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
         delays |= set(_container_exit_delays(plane))
     if plane.config.endpoint_lag:
         delays.update(propagation_delays(plane))
+    if plane.health_checks:
+        delays.update(health_check_delays(plane))
     return tuple(sorted(wait for wait in delays if wait > 0))
 
 
@@ -109,6 +112,7 @@ def advance_clock(
             plane = start_optional_controller(plane, cast, POD_GARBAGE_COLLECTOR.name)
     if plane.config.endpoint_lag:
         plane = record_propagation(plane)
+    plane = record_health_checks(plane, seconds)
     return terminate_expired_leaders(
         cast, fire_due_timers(evolve(plane, clock=plane.clock + seconds))
     )

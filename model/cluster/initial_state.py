@@ -42,6 +42,7 @@ from wavetank.model.cluster.controller_registry import ControllerRegistry, compo
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.processes import crash_process, start_process, start_reconcile
 from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
+from wavetank.model.controllers.topology_hints import TOPOLOGY_MODE_ANNOTATIONS, has_automatic_hints
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
@@ -244,7 +245,7 @@ def _needs_informer(
         return bool(config.schedulers)
     if stream == "Namespace" and any(each.kind == stream for each in config.patches):
         return True
-    if stream == Node.kind and any(e.mentions("trafficDistribution") for e in config.patches):
+    if stream == Node.kind and any(map(_mentions_topology, config.patches)):
         return True
     if stream == "Namespace":
         # None means that objects of any kind may appear, so also a Namespace with labels.
@@ -266,13 +267,19 @@ VOLUME_KINDS = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.
 def needs_more_informers(patch: ObjectPatch | KubeObject) -> bool:
     """Return whether a cluster may start with more informers, given this patch or new version."""
     if isinstance(patch, ObjectPatch):
-        return patch.kind == "Namespace" or patch.mentions("trafficDistribution")
+        return patch.kind == "Namespace" or _mentions_topology(patch)
     return _is_labelled_namespace(patch) or _has_traffic_distribution(patch)
 
 
+def _mentions_topology(patch: ObjectPatch) -> bool:
+    return any(map(patch.mentions, ("trafficDistribution", *TOPOLOGY_MODE_ANNOTATIONS)))
+
+
 def _has_traffic_distribution(obj: KubeObject) -> bool:
-    """Return whether the object is a Service that sets ``trafficDistribution``."""
-    return isinstance(obj, Service) and bool(obj.spec.rest.get("trafficDistribution"))
+    """Return whether the object is a Service that asks for topology hints, in either way."""
+    return isinstance(obj, Service) and (
+        bool(obj.spec.rest.get("trafficDistribution")) or has_automatic_hints(obj)
+    )
 
 
 def _is_labelled_namespace(obj: KubeObject) -> bool:

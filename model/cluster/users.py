@@ -22,6 +22,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.initial_state import add_node
 from wavetank.model.cluster.kubectl import (
+    DRAIN_FLAGS,
     WORKLOAD_KINDS,
     DrainKey,
     apply,
@@ -167,6 +168,21 @@ class Drain(OfNode):
 
 
 @frozen
+class DrainOnce(Drain):
+    """A user runs ``kubectl drain`` once, which gives up on a pod after an error.
+
+    ``flags``: which of ``--force`` and ``--delete-emptydir-data`` it has. A plain ``Drain`` has
+    both, and keeps trying as a node pool does.
+    """
+
+    flags: tuple[str, ...] = DRAIN_FLAGS
+
+    def sentence(self) -> str:
+        missing = " or ".join(each for each in DRAIN_FLAGS if each not in self.flags)
+        return f"a user drains node {self.node}{missing and f' without {missing}'}"
+
+
+@frozen
 class RemoveNode(OfNode):
     """A user deletes a Node object. Its host keeps running and registers again."""
 
@@ -295,18 +311,16 @@ def _cordon_operation(plane: ControlPlane, action: Cordon | Uncordon) -> Kubectl
 
 def is_draining(plane: ControlPlane, node: NodeName) -> bool:
     """Return whether kubectl is draining the node."""
-    key, process = DrainKey(node), plane.processes[KUBECTL]
-    return (
-        key in process.queue
-        or any(each == key for _, each in process.later)
-        or any(each.key == key for each in process.running.values())
-    )
+    process = plane.processes[KUBECTL]
+    running = (each.key for each in process.running.values())
+    keys = (*process.queue, *(key for _, key in process.later), *running)
+    return any(isinstance(key, DrainKey) and key.node == node for key in keys)
 
 
 def _drain_operation(plane: ControlPlane, action: Drain) -> KubectlOperation | None:
     if is_draining(plane, action.node) or plane.object(Node.kind, action.node) is None:
         return None
-    key = DrainKey(action.node)
+    key = DrainKey(action.node, action.flags if isinstance(action, DrainOnce) else None)
     return KubectlOperation(start_drain, (key,), key)
 
 
@@ -447,6 +461,17 @@ def _delete_pod_candidates(plane: ControlPlane) -> Iterable[Action] | None:
         return ()
     existing = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
     return (DeletePod(key, force) for key in existing for force in (False, True))
+
+
+def drain_once_rule(cast: ControllerRegistry) -> Rule[ControlPlane]:
+    """Return the rule of ``DrainOnce``, which happens only if the configuration names it."""
+    return user_operation_rule(
+        cast,
+        DrainOnce,
+        _drain_operation,
+        lambda plane: (plane.nodes, (DRAIN_FLAGS,)),
+        allowed=lambda plane: is_operation_named(plane, DrainOnce),
+    )
 
 
 def user_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.pairs import SERVICE, shop
+from tests.stateful.traffic_apps import app, write
 from wavetank.checks.findings import Severity
 from wavetank.checks.rules.rollout_traffic import ROLLOUT_DROPS_REQUESTS, check_rollout_traffic
 from wavetank.manifests import read_manifests
@@ -35,6 +36,28 @@ spec:
   ports: [{{port: 80, targetPort: 8080}}]
 ---
 """
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [
+        ('["sleep 10"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep 10 &"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep $SHORT"]', "lengthen the preStop sleep"),
+        ('[sh, -c, "sleep $LONG"]', None),
+    ],
+)
+def test_a_hook_is_read_with_its_config_map(tmp_path, command, advice):
+    hook = f"lifecycle: {{preStop: {{exec: {{command: {command}}}}}}}"
+    fields = f"{hook}\n          envFrom: [{{configMapRef: {{name: c}}}}]\n          image:"
+    data = '{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {SHORT: "1", LONG: "9"}}'
+    (path := tmp_path / "shop.yaml").write_text(
+        SERVED.format(name="web").replace("image:", fields) + data
+    )
+    manifests = read_manifests([str(path)])
+    causes = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    assert [advice in each.suggestion for each in causes] == [True] * bool(advice)
 
 
 @pytest.mark.slow
@@ -107,3 +130,16 @@ def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, i
     manifests = read_manifests([str(path)])
     causes = list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
     assert [each.suggestion[:26] for each in causes] == ["lengthen the preStop sleep"] * is_found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (30, 30, True), (35, 60, False)]
+)
+def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_found):
+    documents = app(sleep=sleep, type="LoadBalancer", externalTrafficPolicy="Local")
+    documents[0]["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = grace
+    manifests = read_manifests([str(write(tmp_path, documents))])
+    findings = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    advice = "a preStop sleep of 35 seconds, and set terminationGracePeriodSeconds: 60"
+    assert [advice in each.suggestion for each in findings] == [True] * is_found

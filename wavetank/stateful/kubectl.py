@@ -14,6 +14,7 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.placeholders import is_placeholder
+from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
@@ -28,7 +29,13 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
-from wavetank.model.cluster.kubectl import parse_workload_name
+from wavetank.model.cluster.kubectl import (
+    DELETE_EMPTYDIR_DATA,
+    DRAIN_FLAGS,
+    FORCE,
+    parse_workload_name,
+    pods_refused_by_drain,
+)
 from wavetank.model.cluster.node_copies import clone_node, unused_copy_name, with_label_changes
 from wavetank.model.cluster.node_pool import (
     BOOT_SECONDS,
@@ -44,6 +51,7 @@ from wavetank.model.cluster.users import (
     DeleteObject,
     DeletePod,
     Drain,
+    DrainOnce,
     RollOut,
     Scale,
     Uncordon,
@@ -66,6 +74,7 @@ from wavetank.stateful.node_operations import (
     checked_quantity,
     checked_timeout,
     label_changes,
+    may_fail_to_evict,
     wait_for_operations,
 )
 
@@ -110,6 +119,9 @@ class Kubectl:
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
         results = [self._apply(each, manifests) for each in manifests]
+        self._note_unmodelled(
+            m.obj for m, r in zip(manifests, results, strict=True) if r is not None
+        )
         return None not in results and any(results)
 
     def scale(
@@ -200,7 +212,9 @@ class Kubectl:
             edit = ObjectPatch(
                 kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
             )
-        return self._patch(edit)
+        has_changed = self._patch(edit)
+        self._note_unmodelled(filter(None, [self._plane.stored_object(kind, key)]))
+        return has_changed
 
     def delete(
         self, obj: str | KubeObject, *, force: bool = False, namespace: str | None = None
@@ -220,9 +234,22 @@ class Kubectl:
             protect_claim_in_use(self._execution, key)
         return self._perform(DeleteObject(f"{kind} {key}"))
 
-    def drain(self, node: str | KubeObject) -> bool:
-        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow."""
-        return self._perform(Drain(self._node(node)))
+    def drain(
+        self, node: str | KubeObject, *, force: bool = True, delete_emptydir_data: bool = True
+    ) -> bool:
+        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow.
+
+        The options are kubectl's flags, but are on by default. Without ``force``, a pod that has no
+        controller makes it return False and evict nothing; without the other, one with an emptyDir.
+        """
+        if not (force and delete_emptydir_data):
+            self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
+        name = self._node(node)
+        flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
+        pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
+        if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
+            return self._perform(Drain(name))
+        return self._perform(DrainOnce(name, flags)) and not pods_refused_by_drain(pods, flags)
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
@@ -341,6 +368,10 @@ class Kubectl:
     def _note_names(self, obj: str | KubeObject, namespace: str | None) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
+
+    def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
+        found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
+        self._execution.kubectl_calls.unmodelled |= found
 
     def _note_nodes(self) -> None:
         if (watcher := self._execution.setup.watcher) is not None:

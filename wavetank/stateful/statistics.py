@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +20,7 @@ from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.faults import fault_rule_label
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.execution.execution import KubectlCallStats
@@ -222,6 +223,7 @@ class MachineTotals:
                 f"not converged at the end of {format_count(self.unrecovered.total(), 'run')}, "
                 f"which Kubernetes allows there; for example, {example}"
             )
+        yield from _describe_unmodelled(self.requests.unmodelled)
         if self.defers_built_ins:
             yield _MODEL_NOT_CHECKED
         if self.cluster:
@@ -251,6 +253,10 @@ class MachineTotals:
         if not self.invariants and not self.has_assertions:
             return "it checks no invariant; add one, or widen only_invariants"
         return ""
+
+
+def _describe_unmodelled(found: Iterable[Unmodelled]) -> Iterator[str]:
+    return map(": ".join, describe_unmodelled(found, "succeed at once, or after hook_takes"))
 
 
 def _format_counts(counts: dict[str, int]) -> str:
@@ -319,6 +325,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             frozenset(),
             setup.notes,
             calls={name: 0 for name in own.rules if name not in own.initializers},
+            requests=KubectlCallStats(unmodelled=setup.unmodelled),
             own_invariants=names,
             unevaluated=set(names),
             own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
@@ -362,6 +369,8 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
+    unmodelled = setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled
+    line = "; ".join((line, *_describe_unmodelled(unmodelled)))
     granted = cluster.granted if (cluster := cluster_config(run.config)) else ()
     line = "; ".join((line, *(describe_assumed_storage(cluster) if cluster else ())))
     return f"{line}; assumed to exist: {format_names(granted)}" if granted else line

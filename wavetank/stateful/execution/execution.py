@@ -24,6 +24,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
+from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter
@@ -106,11 +107,13 @@ class KubectlCallStats:
     - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
       number that had nothing to change.
     - ``rejected``: how often each other one was rejected, by its message.
+    - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
     """
 
     accepted: int = 0
     unchanged: int = 0
     rejected: Counter[str] = field(factory=Counter)
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
     @property
     def are_all_rejected(self) -> bool:
@@ -122,6 +125,7 @@ class KubectlCallStats:
         self.accepted += other.accepted
         self.unchanged += other.unchanged
         self.rejected += other.rejected
+        self.unmodelled |= other.unmodelled
 
     def describe_rejections(self) -> str:
         """Return the reason for failing a test all of whose requests were rejected."""

@@ -37,6 +37,7 @@ from wavetank.invariants.invariant import declared_invariants
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster, resolve_quorums
+from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
@@ -96,6 +97,7 @@ class MachineSetup:
       what chooses among the possible disturbances.
     - ``selected``: the invariants that the options select, whether ``start`` checks them or not.
     - ``defers_built_ins``: whether ``start`` checks the user's alone, in a test of an application.
+    - ``unmodelled``: the ignored fields and unread hooks of the initial objects.
     """
 
     start: Run[Any]
@@ -114,6 +116,7 @@ class MachineSetup:
     select: Callable[[list[Action]], list[Action]] | None = None
     selected: SelectedInvariants | None = None
     defers_built_ins: bool = False
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
 
 def load_machine_setup(machine: Any, *, default_cluster: bool = True) -> MachineSetup:
@@ -195,6 +198,8 @@ def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
     generates = restrictions if generates_clusters(machine) else None
+    fixed = None if generates else cluster
+    objects = (*fixed.objects, *fixed.edits, *(fixed.running or ())) if fixed else ()
     has_claims = own.invariants or own.has_teardown or machine.refine
     claims = user_invariant_checker(
         start.checker, bool(has_claims), checks_the_model=defect is not None
@@ -209,6 +214,7 @@ def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
         claims=start.checker if defers else claims,
         selected=selected,
         defers_built_ins=defers,
+        unmodelled=find_unmodelled(objects, objects),
     )
 
 
