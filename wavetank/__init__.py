@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from wavetank.invariants.triggers import trigger as trigger
     from wavetank.invariants.topics import Only as Only
     from wavetank.stateful.options.request_claims import requests_succeed as requests_succeed
+    from wavetank.stateful.options.operation_claims import operations_finish as operations_finish
     from wavetank.invariants.invariant import Invariant as Invariant
     from wavetank.invariants.invariant import InvariantViolation as InvariantViolation
 

@@ -32,8 +32,7 @@ MISTAKES = {
     "maxDisturbances = 1": "did you mean max_disturbances?",
     "def tearDown(self): pass": "tearDown is never called; did you mean teardown?",
     "def setup_method(self): pass": "setup_method is never called; use __init__",
-    "def is_up(self): assert self.state.nodes": "is_up is never called; add @invariant()",
-    "def grow(self): self.kubectl.scale('web', 4)": "grow is never called; add @rule()",
+    "has_nodes = None\n    def is_up(self): assert self.state.nodes": "is_up is never called; add @",
     "def teardown(self): return False": "teardown returned False, which is ignored",
     "def teardown(self): assert not stopped(self.state)": "is never 'running' (test_it.py:",
     "user_invariants = [no_writes]": "by='kube-scheduler' matches no process; did you mean 'sch",
@@ -45,7 +44,7 @@ MISTAKES = {
 
 FUNCTIONS = """
 def stopped(state):
-    return [pod for pod in state.objects(Pod) if pod.status.phase in ("Failed", "running")]
+    return [pod for pod in state.objects(Pod) if pod.status.phase == "running"]
 
 @history("kube", start=0, sees=(ApiEvent,), by=("kube-scheduler",))
 def no_writes(memory, event):
@@ -114,7 +113,7 @@ def test_helpers_pass_and_the_summary_lists_what_is_doubtful(tmp_path):
     (tmp_path / "test_it.py").write_text(HEADER + HELPERS)
     (tmp_path / "tool.py").write_text("from test_it import Shop\nprint(Shop.manifest)")
     result = run_pytest_in_fork(tmp_path, "-q")
-    result.assert_outcomes(passed=1, warnings=0)
+    result.assert_outcomes(passed=1, warnings=6)
     result.stdout.fnmatch_lines(
         [
             "  never matched an object: objects(Pod, labels={'app': 'wbe'}) at test_it.py:*",

@@ -1,10 +1,15 @@
-"""A test that passes with a part that had no effect gets a warning."""
+"""A test with a part that had no effect fails, or passes with a warning that names the cause."""
+
+import re
+from textwrap import indent
 
 import pytest
 from hypothesis import settings
 from hypothesis.stateful import rule
 
-from wavetank.stateful import RaftMachine, WeakPassWarning
+from tests.apart import run_pytest_in_fork
+from tests.stateful.apps import BUDGET, deployment
+from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, requests_succeed
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 
@@ -19,3 +24,214 @@ def test_a_machine_warns_once_for_each_cause_at_its_class():
     with pytest.warns(WeakPassWarning) as caught:
         case.runTest()
     assert [(str(each.message), each.filename) for each in caught] == [("Group: a cause", __file__)]
+
+
+SERVICE = """
+apiVersion: v1
+kind: Service
+metadata: {name: NAME}
+spec: {selector: {app: NAME}, ports: [{port: 80}]}
+"""
+
+HEADER = """
+from types import SimpleNamespace
+
+from hypothesis.stateful import initialize, invariant, precondition, rule
+from wavetank.stateful import KubeMachine, for_each, operations_finish, requests_succeed
+
+class Base(KubeMachine):
+    manifests = "app.yaml"
+    start_converged = True
+    faults = {}
+    user_operations = []
+    max_disturbances = 1
+    vary = ()
+    default_examples = default_rules = 1
+
+    @invariant()
+    def has_nodes(self):
+        assert self.state.nodes
+
+class StopBase(Base):
+    default_rules = 3
+
+    @rule()
+    def stop(self):
+        self.kubectl.scale("db", 0)
+"""
+
+DB_FAILS = "requests to db fail"
+BLOCKED = r"pod default/web-\S+ is protected by PodDisruptionBudget default/web"
+STRICT = "manifests = ['app.yaml', 'budget.yaml']\ndefault_rules = 6\n"
+FAILS, WARNS, PASSES = "fails", "warns", "passes"
+
+CLAIMS = {
+    "claims = [requests_succeed('web'), requests_succeed('db')]": (FAILS, "claims_2 is violated"),
+    "ok = requests_succeed('db'),": (FAILS, DB_FAILS),
+    "all = {'data': {n: requests_succeed(n) for n in ['db']}}": (FAILS, "all_data_db is violated"),
+    "group = SimpleNamespace(ok={requests_succeed('db')})": (FAILS, DB_FAILS),
+    "class Claims:\n    ok = requests_succeed('db')": (FAILS, DB_FAILS),
+    "def __init__(self):\n    super().__init__()\n    self.ok = [requests_succeed('db')]": (
+        FAILS,
+        "self_ok_1 is violated.*\n  Cause:",
+    ),
+    "@initialize()\ndef begin(self): self.ok = requests_succeed('db')": (FAILS, DB_FAILS),
+    "ok = requests_succeed('db')\nok = requests_succeed('web')": (FAILS, "'db'.* never checked"),
+    "@invariant()\ndef ok(self): requests_succeed('db')": (FAILS, "'db'.* never checked"),
+    "@precondition(lambda self: False)\n@invariant()\ndef ok(self): ...": (FAILS, "ok was never"),
+    "@for_each('Service')\ndef ok(self, name): ...": (FAILS, "ok has @for_each but is never"),
+    "@property\ndef lazy(self): return requests_succeed('db')": (WARNS, "lazy is never called"),
+    "later = (requests_succeed(n) for n in ['db'])": (WARNS, "later is not an option"),
+    "known = {n: requests_succeed(n) for n in ['web', 'db']}\nok = known['web']": (PASSES, ""),
+    "needs = {'web': ['db']}": (WARNS, "needs is not an option"),
+    "ok = requests_succeed('web', needs={'db': ['web']})": (WARNS, "reaches default/db"),
+    "@invariant()\ndef ok(self): len(self.state.pods_of('db')) > 0": (WARNS, "add assert"),
+    "@invariant()\ndef ok(self): assert self.state.serving_pods": (WARNS, "always true"),
+    "@invariant()\ndef ok(self): assert 0\n@invariant()\ndef ok(self): ...": (WARNS, "replaced"),
+    "def spare(self): assert self.state.nodes": (WARNS, "spare is never called"),
+    "faults = {'lose_zone': 1}\nmanifests = ['app.yaml', 'node.yaml']": (WARNS, "lose_zone could"),
+}
+
+DISTURBANCES = {
+    "faults = {'lose_zone': 1}\nmanifests = ['app.yaml', 'node.yaml']": (
+        FAILS,
+        "kubernetes.io/zone",
+    ),
+    "user_operations = ['change_load']": (FAILS, "change_load could never happen.*autoscaler"),
+    "user_operations = ['drain']\nmax_user_operations = 0": (FAILS, "max_user_operations above"),
+    "user_operations = ['cordon', 'add_node']": (WARNS, "add_node could never happen"),
+    "user_operations = ['cordon']\nfault_seconds = {'crash_node': 5}": (WARNS, "fault_seconds"),
+    "def __init__(self):\n    super().__init__()\n    self.faults = {}": (WARNS, "the instance"),
+    "pass": (WARNS, "nothing disturbs the cluster"),
+    STRICT + "user_operations = ['drain']": (WARNS, f"can never end: {BLOCKED}"),
+    STRICT + "user_operations = ['upgrade_nodes']": (WARNS, f"can never end: {BLOCKED}"),
+    STRICT + "user_operations = ['drain']\nends = operations_finish()": (
+        FAILS,
+        r"Cause:\n    the drain of node n\d is blocked.*\n.*PodDisruptionBudget",
+    ),
+    "user_operations = ['drain', 'rollout']\nends = operations_finish()\ndefault_rules = 9": (
+        PASSES,
+        "",
+    ),
+    "user_operations = ['switch_off_node']\nok = requests_succeed('db')": (FAILS, DB_FAILS),
+}
+
+BUDGETED = "cluster.kubectl.apply('budget.yaml')\n"
+WEB_NODE = "cluster.state.pods_of('web')[0].spec.node_name"
+PLAIN_TESTS = {
+    "claim = requests_succeed('db')": (FAILS, "never checked"),
+    "cluster.kubectl.patch('deployment/db', {'spec': {'replica': 0}})": (WARNS, "mean 'replicas'"),
+    "cluster.kubectl.patch('deployment/db', [{'op': 'add', 'path': '/spec/pause', 'value': True}],"
+    " type='json')": (WARNS, "spec.pause has no effect"),
+    "cluster.kubectl.patch('deployment/db', {'spec': {'strategy': {'$retainKeys': ['type'], "
+    "'type': 'Recreate'}}})": (PASSES, ""),
+    "cluster.claim(requests_succeed('db', within=90))\ncluster.kubectl.scale('db', 0)\n"
+    "cluster.run_for(30)": (WARNS, "false for 30 s, so its deadline is undecided"),
+    "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
+    "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
+    "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "follows the last step"),
+    "cluster.kubectl.set_image('db', 'db:v1')": (WARNS, "nothing to change"),
+    "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
+    "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
+    "cluster.inject('lose_answer')": (WARNS, "lose_answer was not possible"),
+    "cluster.heal('crash_node')": (WARNS, "heal had no effect"),
+    "cluster.kubectl.set_load('web', cpu='1')": (WARNS, "no autoscaler of Deployment default/web"),
+    "assert not cluster.state.objects('Pod', labels={'app': 'wbe'})": (WARNS, "never matched"),
+    "tank_simulation('app.yaml', faults={'crash_node': 1})": (WARNS, "crash_node never happened"),
+    "tank_simulation('app.yaml', vary=['placement'])": (WARNS, "vary is an option of the search"),
+    "tank_simulation('app.yaml', durations={'db': {'startup': 9}})": (WARNS, "start-up of db"),
+    "tank_simulation(['app.yaml', 'empty.yaml'])": (WARNS, "empty.yaml is empty"),
+    f"{BUDGETED}cluster.kubectl.drain({WEB_NODE})\ncluster.run_for(9)": (WARNS, BLOCKED),
+    f"{BUDGETED}assert not cluster.kubectl.delete_node({WEB_NODE})": (PASSES, ""),
+    f"{BUDGETED}cluster.claim(operations_finish(within=60))\ncluster.kubectl.drain({WEB_NODE})\n"
+    "cluster.run_for(99)": (FAILS, "Cause:\n    the drain of node"),
+    "cluster.claim(operations_finish(within=60))\ncluster.kubectl.set_image('db', 'db:v1-bad')\n"
+    "cluster.run_for(99)": (FAILS, "the rollout of Deployment default/db has not finished"),
+    "cluster.claim(operations_finish(within=99))\nassert cluster.kubectl.upgrade_nodes()": (
+        PASSES,
+        "",
+    ),
+}
+
+NODE = """
+apiVersion: v1
+kind: Node
+metadata: {name: n1}
+status: {allocatable: {cpu: "2", memory: 4Gi, pods: "110"}}
+"""
+
+
+def run_source(folder, source):
+    services = (SERVICE.replace("NAME", name) for name in ("web", "db"))
+    (folder / "app.yaml").write_text("---".join((deployment(), deployment("db", 1), *services)))
+    for name, text in {"budget": BUDGET, "node": NODE, "empty": "# none\n"}.items():
+        (folder / f"{name}.yaml").write_text(text)
+    (folder / "test_it.py").write_text(HEADER + source)
+    options = "-q", "--tb=short", "--tank-fix-seconds=0", "--tank-save=no"
+    return run_pytest_in_fork(folder, *options).stdout.str()
+
+
+def assert_outcomes(output, cases):
+    """The test of each case has ``case`` and its number in its name."""
+    reports = re.split(r"(?m)^_+ (\S+) _+$", output.partition("warnings summary")[0])
+    failures = dict(zip(reports[1::2], reports[2::2], strict=True))
+    wrong = []
+    for number, (code, (outcome, pattern)) in enumerate(cases.items()):
+        name = f"case{number:02}"
+        failure = "".join(text for title, text in failures.items() if name in title)
+        warned = "\n".join(re.findall(rf"WeakPassWarning: \w*{name}: .*", output))
+        found = FAILS if failure else WARNS if warned else PASSES
+        if found != outcome or not re.search(pattern, failure or warned):
+            wrong.append(f"{code}\n{found}: {failure or warned}")
+    assert not wrong, "\n\n".join(wrong)
+    assert f"{sum(outcome != FAILS for outcome, _ in cases.values())} passed" in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("base", "cases"), [("StopBase", CLAIMS), ("Base", DISTURBANCES)])
+def test_a_machine_never_passes_a_mistake_in_silence(tmp_path, base, cases):
+    source = "".join(
+        f"class case{n:02}({base}):\n{indent(body, '    ')}\n"
+        f"Test_case{n:02} = case{n:02}.TestCase\n"
+        for n, body in enumerate(cases)
+    )
+    assert_outcomes(run_source(tmp_path, source), cases)
+
+
+@pytest.mark.slow
+def test_a_plain_test_never_passes_a_mistake_in_silence(tmp_path):
+    start = "cluster = tank_simulation('app.yaml', durations={'endpoints': 0}, check_model=False)\n"
+    source = "".join(
+        f"def test_case{n:02}(tank_simulation):\n{indent(start + body, '    ')}\n"
+        for n, body in enumerate(PLAIN_TESTS)
+    )
+    assert_outcomes(run_source(tmp_path, source), PLAIN_TESTS)
+
+
+MODULE_CLAIMS = """
+SHARED = [requests_succeed("web")]
+forgotten = requests_succeed("db")
+
+class Shop(StopBase):
+    claims = SHARED
+
+TestShop = Shop.TestCase
+"""
+
+
+@pytest.mark.slow
+def test_a_claim_of_the_module_that_nothing_reads_is_checked(tmp_path):
+    output = run_source(tmp_path, MODULE_CLAIMS)
+    assert "forgotten is violated" in output and "3 invariants checked" in output
+
+
+def test_a_subclass_replaces_the_claims_of_a_container():
+    class Both(KubeMachine):
+        claims = [requests_succeed("web"), requests_succeed("db")]
+
+    assert {"claims_1", "claims_2"} <= Both.own_names()
+
+    class One(Both):
+        claims = [requests_succeed("web")]
+
+    assert One.own_names() == {"claims_1", "teardown"}

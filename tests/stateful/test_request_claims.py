@@ -98,11 +98,14 @@ def test_outage_that_ends_between_two_steps_is_measured(tank_simulation, tmp_pat
             cluster.run_for(600)
 
 
+def test_a_dropped_claim_warns():
+    with pytest.warns(RuntimeWarning, match="is never checked"):
+        requests_succeed("web")
+
+
 def test_misuse_is_never_silent(tank_simulation):
     with pytest.raises(TypeError, match=r"assert not state.failing_requests\('web'\)"):
         assert requests_succeed("web")
-    with pytest.warns(RuntimeWarning, match="is never checked"):
-        requests_succeed("web")
     with pytest.raises(InvalidDefinition, match="expected whole seconds"):
         requests_succeed("web", within="30s")
     with pytest.raises(BadInput, match="claim: expected requests_succeed"):

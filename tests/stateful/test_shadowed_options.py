@@ -73,3 +73,18 @@ def test_a_mistake_in_an_option_that_is_also_read_is_reported(app):
 
     with pytest.raises(BadInput, match="no workload 'wbe'"):
         run_test(Slow)
+
+
+def test_quorums_that_the_code_reads_are_its_own_unless_it_knows_the_options(app):
+    class Own(app(deployment())):
+        quorums = {"web": 2}
+
+        @invariant()
+        def enough_pods_serve(self):
+            assert len(self.state.serving_pods("web")) >= self.quorums["web"]
+
+    class WithOptions(Own):
+        vary = ()
+
+    assert not Own().state.config.quorums
+    assert WithOptions().state.config.quorums

@@ -54,6 +54,7 @@ class SourceLocation:
 
     ``template`` is the Helm template that the document names in a ``# Source:`` comment. ``tree``
     is the parsed object, for the lines of its fields. ``release`` is set on what wavetank rendered.
+    ``overlay`` is set on what kustomize built: the object as written, and the kustomization.
     """
 
     file: str
@@ -64,6 +65,9 @@ class SourceLocation:
     template: str = ""
     tree: LocatedValue | None = field(default=None, eq=False, repr=False)
     release: str = field(default="", kw_only=True)
+    overlay: tuple[LocatedValue, SourceLocation | None] | None = field(
+        default=None, eq=False, repr=False, kw_only=True
+    )
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from attrs import evolve
 
 from wavetank.manifests.collection import Manifests
-from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.identity_cache import IdentityKey
 
@@ -20,6 +20,8 @@ STDIN_NAME = "standard input"
 """The ``file`` of a location in standard input."""
 
 MAX_ORIGINS = 20_000
+
+_PATCH_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "components", "resources")
 
 _origins: OrderedDict[IdentityKey[KubeObject], SourceLocation] = OrderedDict()
 
@@ -40,7 +42,18 @@ def origin_of(obj: KubeObject, path: str = "") -> SourceLocation | None:
     place = _origins.get(IdentityKey(obj))
     if place is None or place.tree is None or not path:
         return place
+    written, kustomization = place.overlay or (place.tree, None)
+    if kustomization and kustomization.tree and _is_changed(written, place.tree, path):
+        keys = (path.rpartition(".")[2], f"{path.rpartition('.')[2]}s", *_PATCH_FIELDS)
+        key = next((each for each in keys if each in kustomization.tree.value), "")
+        return evolve(kustomization, line=kustomization.tree.line_of(key), path=path, tree=None)
     return evolve(place, line=place.tree.line_of(path), path=path)
+
+
+def _is_changed(written: LocatedValue, built: LocatedValue, path: str) -> bool:
+    """Return whether a kustomization has set, changed or removed a field."""
+    (old, old_rest), (new, new_rest) = written.find(path), built.find(path)
+    return old_rest != new_rest or (not new_rest and old.plain() != new.plain())
 
 
 def pod_template_prefix(kind: str) -> str:

@@ -95,7 +95,7 @@ def read_manifests(
             if is_read is not None and is_read(name, text):
                 any_handled = True
                 continue
-            reason = _skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
+            reason = skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
             if reason is None:
                 texts.append((name, edit(name, text) if edit else text))
             else:
@@ -231,7 +231,7 @@ def _with_min_replicas(obj: Any, replicas: int) -> Any:
     return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
 
 
-def _skip_reason(text: str, name: str) -> str | None:
+def skip_reason(text: str, name: str) -> str | None:
     """Return why a file in a directory is not a manifest, or None if it is one (valid or not)."""
     if "{{" in text and "}}" in text:
         try:  # alerting rules and dashboards also contain double braces

@@ -352,6 +352,8 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
         from wavetank.plugin.real import use_real_components
 
         use_real_components(item)
+    if claims := sys.modules.get("wavetank.stateful.options.claims"):
+        claims.unchecked_claims.clear()
     with skipping_if_worker_is_interrupted(item):
         yield
     if statistics := sys.modules.get("wavetank.stateful.statistics"):

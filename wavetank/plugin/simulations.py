@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from traceback import walk_tb
@@ -14,7 +14,14 @@ from attrs import evolve
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.traces.objects_read import Reads, recording_reads
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.traces.objects_read import (
+    REQUEST_QUERY,
+    SERVICE_QUERIES,
+    WORKLOAD_QUERIES,
+    Reads,
+    recording_reads,
+)
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.kind_names import QueryError
 from wavetank.stateful import ClusterMachine, KubeMachine
@@ -22,11 +29,23 @@ from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
+from wavetank.stateful.options.claims import describe_unchecked_claim
+from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.mistakes import check_function
+from wavetank.stateful.options.operation_claims import OPERATIONS_CODE_NAME
 from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.options.shadowed import is_shadowed, read_option
-from wavetank.stateful.statistics import NothingTested, describe_plain_run
-from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE, show_pass_warnings
+from wavetank.stateful.statistics import (
+    NothingTested,
+    count_user_code,
+    describe_plain_run,
+    totals_of,
+)
+from wavetank.stateful.support.pass_warnings import (
+    PLAIN_TEST_ATTRIBUTE,
+    causes_of,
+    show_pass_warnings,
+)
 from wavetank.stateful.traces.machine_traces import build_plain_test_trace, observe_plain_test
 
 _FACTORY_KEY = pytest.StashKey["SimulationFactory"]()
@@ -56,8 +75,7 @@ class SimulationFactory(ExitStack):
         known = [name for name in dir(machine) if not name.startswith("_")]
         for name in sorted(options.keys() - known):
             raise BadInput(f"tank_simulation: unknown option {name!r}{did_you_mean(name, known)}")
-        if self._function is not None:
-            check_function(self._function)
+        causes = [] if self._function is None else check_function(self._function)
         if manifests is not None:
             options["manifests"] = manifests
         if is_built_in := machine.__module__.startswith("wavetank."):
@@ -71,29 +89,58 @@ class SimulationFactory(ExitStack):
         subclass: Any = type(f"Simulated{machine.__name__}", (machine,), body)
         # Messages show this name. Traces store __qualname__, which must differ from the machine's.
         subclass.__name__ = "tank_simulation" if is_built_in else machine.__name__
+        causes_of(subclass).update(causes)
+        self.enter_context(watching_queries())
         if subclass.defect is not None:
             self.enter_context(put_back(defect_named(subclass.defect)))
         instance: ClusterMachine[Any] = subclass()
         self.callback(instance._wavetank.clean_up)
         self.machines.append(instance)
-        for name in {self._name, CLAIM_CODE_NAME, *instance.own_names()} - self._reads.keys():
+        checks = {self._name, CLAIM_CODE_NAME, OPERATIONS_CODE_NAME, *instance.own_names()}
+        for name in checks - self._reads.keys():
             self._reads[name] = self.enter_context(recording_reads(name))
         initialize_without_hypothesis(instance)
         return instance
 
     def finish(self) -> None:
-        """End the machines of a test that has passed. Fail if all their requests were rejected."""
+        """End the machines of a test that has passed. Fail if it has tested nothing."""
+        if self.machines and (claim := describe_unchecked_claim()):
+            raise NothingTested(f"{self._title}: {claim}")
         for machine in self.machines:
             execution, requests = machine._wavetank, machine._wavetank.kubectl_calls
             if requests.are_all_rejected:
                 raise NothingTested(
                     f"{self._title} tested nothing: {requests.describe_rejections()}"
                 )
+            causes_of(type(machine)).update(self._unobserved_steps(machine))
             if execution.definitions.has_teardown:
                 end_run(execution)
+            count_user_code(machine)
+            totals = totals_of(type(machine), execution.setup)
+            # A test that plays its own steps often asserts that an object is gone.
+            totals.queries = {k: v for k, v in totals.queries.items() if "labels=" in v[0]}
+            causes_of(type(machine)).update(totals.describe_gaps())
             if scripted := read_option(type(machine), "behaviours"):
                 warn_of_unused_behaviours(self._title, scripted, images_used_by(execution.run))
             show_pass_warnings(type(machine))
+
+    def _unobserved_steps(self, machine: ClusterMachine[Any]) -> Iterator[str]:
+        """Yield a cause if the checks came before a change had its effects, or after all steps."""
+        execution, run = machine._wavetank, machine._wavetank.run
+        if execution.steps_before_claim == len(run.actions) > len(execution.setup.start.actions):
+            yield "a claim follows the last step, so it saw one state; call claim() first"
+        if not run.actions or not is_disturbance(run.model, last := run.actions[-1]):
+            return
+        # A fault changes at once which pods really serve.
+        is_fault = getattr(run.model.rule_of(last), "fault", None)
+        delayed = {*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY, "pods_on_node"}
+        delayed -= {"serving_pods", "serving_endpoints", REQUEST_QUERY} if is_fault else set()
+        queries = (each.latest for each in self._reads[self._name])
+        is_read = any(each.state is run.state and each.name in delayed for each in queries)
+        if (
+            is_read or execution.own_invariants.invariants
+        ) and not execution.definitions.has_teardown:
+            yield f"no time passes after {last.sentence()}, so nothing has reacted; call run_for"
 
     def describe(self) -> list[str]:
         """Return the summary of a pass: a line for each cluster."""

@@ -22,6 +22,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``phases/``: one file for each of those, and their variants without the runner or with real
   components.
 - ``traces/``, ``statistics.py``: the trace of a failure, and the summary of a pass.
+- ``weak_passes.py``: what a test has declared, and what had no effect in its runs.
 - ``execution/``: one run of one instance. Every step goes through ``execution.py``.
 - ``options/``: what a class declares, and the initial states that follow from it.
 - ``support/``: helpers for Hypothesis.
@@ -41,6 +42,7 @@ from wavetank.stateful.machines import (
 )
 from wavetank.stateful.node_operations import NodeOperationResult
 from wavetank.stateful.options.behaviours import UnusedBehaviourWarning
+from wavetank.stateful.options.operation_claims import operations_finish
 from wavetank.stateful.options.own_invariants import within_seconds
 from wavetank.stateful.options.request_claims import requests_succeed
 from wavetank.stateful.options.subjects import for_each
@@ -60,6 +62,7 @@ __all__ = [
     "UnusedBehaviourWarning",
     "WeakPassWarning",
     "for_each",
+    "operations_finish",
     "requests_succeed",
     "within_seconds",
 ]

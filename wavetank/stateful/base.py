@@ -41,12 +41,13 @@ from wavetank.stateful.hypothesis_hooks import (
     end_test_case,
     guarded_rule,
 )
+from wavetank.stateful.options.claims import install_claims
 from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
-from wavetank.stateful.options.request_claims import install_claims
 from wavetank.stateful.phases.context import MachineTest, current_test
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.support.example_database import read_former_database_keys
+from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.user_source import is_result_used
 from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
@@ -236,6 +237,9 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
             self._wavetank.needs_whole_cluster("asks whether all workloads converge")
         if not (is_converged := converge(self._wavetank, max_rounds)):
             report_failed_call(FAILED_WAIT, self._wavetank.run.state, "converge")
+        note_call(
+            self._wavetank.gaps, "" if is_converged else "converge timed out; assert its result"
+        )
         return is_converged
 
     # Built-in rules.

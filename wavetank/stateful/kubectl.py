@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -13,11 +14,13 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
+from wavetank.model.api.schema.openapi import validate_against_openapi
 from wavetank.model.api.validation import subdomain_name, validate_object_meta
 from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.apiserver.requests import Evict, Get, Response
@@ -56,6 +59,7 @@ from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
 from wavetank.stateful.execution.budgets import allow_extra_operation, replayed_from_start
+from wavetank.stateful.execution.faults import note_disturbed_node
 from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
@@ -67,6 +71,8 @@ from wavetank.stateful.node_operations import (
     label_changes,
     wait_for_operations,
 )
+from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
+from wavetank.stateful.support.user_source import is_result_used
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -195,6 +201,8 @@ class Kubectl:
             edit = ObjectPatch(kind, key, patch, type)
         except ValueError as error:
             raise BadInput(f"patch: {error}") from None
+        for problem in _dropped_fields(edit):
+            warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         if kind == "Secret":  # the patch becomes a step of the trace
             edit = ObjectPatch(
                 kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
@@ -221,7 +229,8 @@ class Kubectl:
 
     def drain(self, node: str | KubeObject) -> bool:
         """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow."""
-        return self._perform(Drain(self._node(node)))
+        note_disturbed_node(self._execution, name := self._node(node))
+        return self._perform(Drain(name))
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
@@ -354,7 +363,9 @@ class Kubectl:
         execution, requests = self._execution, self._execution.kubectl_calls
         if why_not_enabled(granted.model, granted.state, action) is not None:
             requests.unchanged += 1
+            note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
             return False
+        note_call(execution.gaps, "")
         execution.run, earlier = granted, _pending_error_responses(granted)
         execution.advance(action)
         errors = (
@@ -422,6 +433,7 @@ class Kubectl:
         result = wait_for_operations(self._execution, type(request).kind(), started)
         if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
             report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
+            self._execution.has_seen_blocked_drain |= is_result_used(sys._getframe(2))
         return result
 
     def _object(self, call: str, obj: str | KubeObject, namespace: str | None) -> tuple[str, str]:
@@ -498,6 +510,28 @@ class Kubectl:
             )
         kind, namespace, name = matches[0]
         return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
+
+
+def _dropped_fields(edit: ObjectPatch) -> Iterator[str]:
+    """Yield the fields of a patch that the API server drops, since no strict validation applies."""
+    row, bodies = kind_by_name(edit.kind), [thaw(edit.body)]
+    if edit.type == "json":
+        writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
+        bodies = [_nested(str(e.get("path")).split("/")[1:], e.get("value")) for e in writes]
+    for body in (each for each in bodies if isinstance(each, dict)):
+        if row.has_status and "status" in body:
+            yield "status has no effect, because only the status subresource changes it"
+        struct = struct_name_of_kind(row)
+        for cause in validate_against_openapi(body, struct, strict=False) if struct else ():
+            if cause.reason == UNKNOWN_FIELD and "$" not in cause.field:  # not a patch directive
+                yield f"{cause.field} has no effect: {cause.message}"
+
+
+def _nested(path: Sequence[str], value: Any) -> Any:
+    """Return JSON data that has only this value, at the parts of a JSON pointer."""
+    for part in reversed(path):
+        value = [value] if part == "-" or part.isdecimal() else {part: value}
+    return value
 
 
 def _terminal_error_responses(observed: Iterable[Observation]) -> list[Response]:

@@ -18,6 +18,7 @@ from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.origins import origin_of, record_origins
 from wavetank.manifests.read import read_manifests, read_manifests_text
+from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.manifests.written import source_documents
 from wavetank.model.cluster.config import KubeConfig, UnsetApplyWith
 from wavetank.model.cluster.edits import WrittenManifest
@@ -49,6 +50,7 @@ def load_applied_manifests(
         return _parse_manifest_text(manifest, crds)
     if isinstance(manifest, str | os.PathLike):
         path = applied_path(machine, os.fspath(manifest))
+        require_whole_input([path], is_rendered=False)
         return _read_objects(partial(read_manifests, [path]), crds, is_file=True)
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")

@@ -19,11 +19,13 @@ from wavetank.stateful.execution.execution import RunPhase
 from wavetank.stateful.execution.faults import heal_faults
 from wavetank.stateful.execution.random_steps import is_any_enabled, take_drawn_action
 from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.request_claims import RequestClaim
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.real_components import replay_real_trace
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.support.pass_warnings import note_call
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
@@ -194,8 +196,10 @@ class ClusterMachine(ModelMachine[W]):
             if (action := next(steps, None)) is None:
                 execution.failed_waits["run_until"] += 1
                 report_failed_call(FAILED_WAIT, execution.run.state, "run_until")
+                note_call(execution.gaps, "run_until timed out; assert its result")
                 return False
             execution.advance(action, as_is=True)
+        note_call(execution.gaps, "")
         return True
 
     def heal(self, fault: str | None = None, *target: Any) -> bool:
@@ -206,24 +210,26 @@ class ClusterMachine(ModelMachine[W]):
         """
         return heal_faults(self._wavetank, fault, target)
 
-    def claim(self, claim: RequestClaim) -> None:
+    def claim(self, claim: Claim) -> None:
         """In a plain test, check a claim now and after every later step.
 
         For example, ``cluster.claim(requests_succeed("web"))``. It warns if the test has declared
         no timing, because nothing then takes time.
         """
-        if not isinstance(claim, RequestClaim):
+        if not isinstance(claim, Claim):
             raise BadInput(f'claim: expected requests_succeed("web"), found {claim!r:.60}')
         execution = self._wavetank
         if execution.phase is not RunPhase.BETWEEN_RULES:
-            claim.is_used = True
+            claim.mark_used()
             raise BadInput(f"claim: only for plain tests; in a class body, write `name = {claim}`")
-        name = execution.own_invariants.unused_name("requests_succeed")
+        name = execution.own_invariants.unused_name(repr(claim).partition("(")[0])
         execution.own_invariants.add(claim.as_invariant(name, type(self)), claim.within)
         execution.check_external_steps()
+        execution.steps_before_claim = len(execution.run.actions)
         config = control_plane_of(self.state).config
         has_timing = config.scripts_containers or config.endpoint_lag is not None
-        if not has_timing and not read_option(type(self), "durations"):
+        is_untimed = not has_timing and not read_option(type(self), "durations")
+        if is_untimed and isinstance(claim, RequestClaim):
             warnings.warn(f"{claim} {_NO_TIMING_WARNING}", stacklevel=2)
 
     @precondition(lambda self: _may_wait(self))

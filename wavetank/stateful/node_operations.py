@@ -17,18 +17,16 @@ from wavetank.invariants.kube.oracle.convergence import (
 )
 from wavetank.manifests.inventory.nodes import PODS_PER_NODE
 from wavetank.model.api.label_validation import validate_labels
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
-from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.kubectl import is_drainable
 from wavetank.model.cluster.node_copies import ZONE_LABELS
 from wavetank.model.cluster.node_operation import NodeOperation
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.options.operation_claims import describe_blockers, pods_to_drain
 
 MAX_STALL_SECONDS = 1800
 """Seconds without progress after which an operation that has no timeout counts as blocked.
@@ -161,37 +159,9 @@ def _describe_outcome(
     if first.stages[0] == "ready":
         reason = f"the replacement for node {first.node} has not become Ready"
         return NodeOperationResult(reason, (), joined)
-    pods = [
-        pod
-        for pod in plane.objects(Pod)
-        if pod.spec.node_name == first.node and is_drainable(pod) and not is_terminal(pod)
-    ]
+    pods = pods_to_drain(plane, first.node)
     if first.stages[0] != "delete" or not pods:
         reason = f"the operation on node {first.node} cannot reach the API server"
         return NodeOperationResult(reason, (), joined)
-    causes = "; ".join(f"pod {key_of(pod)} {_why_not_evicted(plane, pod)}" for pod in pods)
-    reason = f"the drain of node {first.node} is blocked: {causes}"
+    reason = f"the drain of node {first.node} is blocked: {describe_blockers(plane, pods)}"
     return NodeOperationResult(reason, tuple(map(key_of, pods)), joined)
-
-
-def _why_not_evicted(plane: ControlPlane, pod: Pod) -> str:
-    if is_deleting(pod):
-        finalizers = ", ".join(pod.metadata.finalizers)
-        return "is still terminating" + (
-            f", with the finalizers {finalizers}" if finalizers else ""
-        )
-    budgets = [
-        each
-        for each in plane.objects("PodDisruptionBudget")
-        if each.metadata.namespace == pod.metadata.namespace
-        and matches(each.spec.selector, pod.metadata.labels)
-    ]
-    if len(budgets) > 1:
-        return f"has more than one PodDisruptionBudget ({', '.join(map(key_of, budgets))})"
-    if not budgets:
-        return "has not been evicted"
-    status = budgets[0].status
-    return (
-        f"is protected by PodDisruptionBudget {key_of(budgets[0])} "
-        f"({status.current_healthy} healthy, {status.desired_healthy} required)"
-    )

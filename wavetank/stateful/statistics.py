@@ -24,6 +24,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.execution.execution import KubectlCallStats
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
+from wavetank.stateful.options.claims import describe_unchecked_claim, unchecked_claims
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import (
     QueryMatches,
@@ -33,8 +34,15 @@ from wavetank.stateful.options.filters import (
 )
 from wavetank.stateful.options.setup import MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
-from wavetank.stateful.options.subjects import Selection, format_names
-from wavetank.stateful.support.pass_warnings import causes_of, show_pass_warnings
+from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
+from wavetank.stateful.support.pass_warnings import (
+    Gaps,
+    causes_of,
+    note_gap,
+    restart_causes,
+    show_pass_warnings,
+)
+from wavetank.stateful.weak_passes import NAMED, note_gaps
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
@@ -86,6 +94,9 @@ class MachineTotals:
     - ``selections``: the subjects of each invariant that has some.
     - ``queries``: whether each query in the user's code ever returned an object.
     - ``warnings``: the causes of the warnings that a pass gets.
+    - ``gaps``: what has had no effect so far (see ``weak_passes.py``).
+    - ``has_searched``: whether it has done more than replay stored failures.
+    - ``inherited_invariants``: those from a base class, which may apply only to other machines.
     """
 
     machine: str
@@ -124,6 +135,9 @@ class MachineTotals:
     defers_built_ins: bool = False
     unrecovered: Counter[str] = field(factory=Counter)
     warnings: set[str] = field(factory=set)
+    gaps: Gaps = field(factory=dict)
+    has_searched: bool = False
+    inherited_invariants: frozenset[str] = frozenset()
 
     def without_counts(self) -> MachineTotals:
         """Return totals of the same machine in which no timeline has been counted."""
@@ -144,6 +158,7 @@ class MachineTotals:
             queries={},
             used_images=set(),
             unrecovered=Counter(),
+            gaps={},
         )
 
     def add_counts(self, other: MachineTotals) -> None:
@@ -163,6 +178,8 @@ class MachineTotals:
         self.used_images |= other.used_images
         self.unrecovered += other.unrecovered
         self.warnings |= other.warnings
+        for key, cause in other.gaps.items():
+            note_gap(self.gaps, key, cause)
 
     def describe(self, *, is_verbose: bool = False) -> list[str]:
         """Return the summary line, and then the details and notes."""
@@ -230,9 +247,34 @@ class MachineTotals:
         if self.runs and not self.has_failed and (reason := self._why_nothing_tested()):
             self.has_failed = True
             raise NothingTested(f"{self.machine} tested nothing: {reason}")
+        if self.runs and self.has_searched and not self.has_failed:
+            if claim := self._unchecked_claim():
+                self.has_failed = True
+                raise NothingTested(f"{self.machine}: {claim}")
+            self.has_searched = False  # the warnings are given once
+            self.warnings.update(self.describe_gaps())
         if self.used_images and not self.has_failed:
             scripted, self.scripted_images = self.scripted_images, set()
             warn_of_unused_behaviours(self.machine, scripted, self.used_images)
+
+    def _unchecked_claim(self) -> str:
+        if names := ", ".join(sorted(self.unevaluated - self.inherited_invariants)):
+            return f"{names} was never checked, because its precondition never held"
+        return describe_unchecked_claim()
+
+    def describe_gaps(self) -> Iterator[str]:
+        """Yield what the test has declared, and what had no effect in any of its runs."""
+        yield from filter(None, self.gaps.values())
+        for name in self.unevaluated:
+            yield f"{name} was never checked, because its precondition never held"
+        for query in describe_unmatched(self.queries)[:MAX_LISTED]:
+            yield f"a query never matched an object, so what is said of them all holds: {query}"
+        for name, selection in self.selections.items():
+            if keys := selection.unchecked.get(NO_PODS):
+                yield f"{name} skips Services that select no pods: {format_names(keys)}"
+        for name in (name for name, count in self.calls.items() if not count):
+            if self.timelines is not None:
+                yield f"the rule {name} was never called; check its precondition and Bundles"
 
     def _why_nothing_tested(self) -> str:
         requests, is_undisturbed = self.requests, not self.faults and not self.operations
@@ -246,6 +288,9 @@ class MachineTotals:
             return f"no rule could be called ({', '.join(self.calls)}); check their preconditions"
         if self.unevaluated and self.unevaluated == self.own_invariants:
             return f"the preconditions of {', '.join(sorted(self.unevaluated))} never held"
+        named = [cause for key, cause in self.gaps.items() if key.startswith(NAMED)]
+        if named and all(named) and self.has_searched and not any(self.calls.values()):
+            return "\n  ".join(named)
         if not self.invariants and not self.has_assertions:
             return "it checks no invariant; add one, or widen only_invariants"
         return ""
@@ -299,6 +344,8 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
         totals.unrecovered[execution.unrecovered] += 1
     collect_matches(totals.queries)
     totals.unevaluated -= execution.own_invariants.evaluated
+    totals.has_searched |= machine._wavetank_test.is_searching
+    note_gaps(execution, totals.gaps)
 
 
 def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
@@ -324,6 +371,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             cluster=describe_cluster_source(machine, setup),
             defers_built_ins=setup.defers_built_ins,
             warnings=causes_of(machine),
+            inherited_invariants=names.difference(vars(machine)),
         )
     return _totals[machine]
 
@@ -336,6 +384,7 @@ def runs_counted(machine: Any) -> int:
 def restart_counts(machine: Any, setup: MachineSetup) -> MachineTotals:
     """In a worker, return new totals that count only what follows."""
     _totals[machine] = totals_of(machine, setup).without_counts()
+    _totals[machine].warnings = restart_causes(machine)
     return _totals[machine]
 
 
@@ -382,6 +431,7 @@ def _count_coverage(
 def counting_totals(machine: type[Any]) -> Iterator[None]:
     """Count the block as one test of a class. Raises :class:`NothingTested` at its end."""
     reset_totals(machine)
+    unchecked_claims.clear()
     try:
         yield
     except BaseException:
@@ -404,6 +454,7 @@ def separate_totals() -> Iterator[None]:
 
 def count_failure(machine: type[Any]) -> None:
     """Record that the test of a machine class has failed."""
+    causes_of(machine).clear()
     if machine in _totals:
         _totals[machine].has_failed = True
 

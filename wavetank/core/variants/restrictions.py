@@ -17,6 +17,7 @@ from wavetank.core.variants.convergence import NotConverged, rounds_to_converge
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.model.cluster.bootstrap import are_webhooks_served, may_need_bootstrap
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS, fault_rule_label, snake_case
 from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.frozen_map import FrozenMap
@@ -197,6 +198,15 @@ class Restrictions:
             changes["user_operations"] = actions
             if not set(RARE_OPERATIONS.values()).isdisjoint(actions):
                 changes["rare_user_operations"] = True
+            if RARE_OPERATIONS["switch_off_node"] in actions and (
+                cluster := cluster_config(config)
+            ):
+                # Only this controller deletes the pods of a node that is gone.
+                needed = {POD_GARBAGE_COLLECTOR.name} - {
+                    *cluster.controllers,
+                    *cluster.extra_controllers,
+                }
+                changes["extra_controllers"] = (*cluster.extra_controllers, *needed)
         if not changes and not self.start_converged:
             return config
         if cluster_config(config) is None:

@@ -8,14 +8,21 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import is_ignorable_in_dump
-from wavetank.manifests.inventory.configuration import ManifestModel, load_manifest_model
+from wavetank.manifests.inventory.configuration import (
+    ManifestModel,
+    describe_unsimulated_kinds,
+    load_manifest_model,
+)
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
+from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests.inventory.running_cluster import has_running_pods, load_running_cluster
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.manifests.origins import record_origins
 from wavetank.manifests.repository.one_cluster import read_rendered
+from wavetank.manifests.repository.whole_input import require_whole_input
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -38,13 +45,17 @@ def load_machine_cluster(paths: Sequence[str]) -> ManifestModel:
 
     Raises ``BadInput``.
     """
+    require_whole_input(paths, is_rendered=True)
     manifests = _read_manifests_or_dump(paths)
     if has_running_pods(manifests) and manifests.of_kind("Node"):
         loaded = load_running_cluster(paths, manifests)
     else:
         loaded = load_manifest_model(paths, lambda _: without_finished_and_hooks(manifests))
         if has_running_pods(manifests):
+            report_warning(_DUMP_WITHOUT_NODES)
             loaded = evolve(loaded, left_out=(*loaded.left_out, _DUMP_WITHOUT_NODES))
+    if skipped := list_skipped_workloads(manifests, SIMULATED_KINDS):
+        report_warning(describe_unsimulated_kinds(skipped))
     loaded = _with_in_cluster_webhooks(loaded)
     record_origins(loaded.config.objects, manifests)
     return loaded

@@ -404,7 +404,15 @@ class KustomizeBuild:
         for text in split_yaml_documents(self.output):
             with self.draft.attempt():
                 found += self._parse_cached(rewrite(str(text)))
-        return found
+        if not (file := find_kustomization_file(self.space, self.folder)):
+            return found
+        top = SourceLocation(self.space.shown(file), 1, 1, tree=self.space.settings(file).item)
+        return [
+            Document(each.item, evolve(each.place, overlay=(each.place.overlay[0], top)))
+            if each.place.overlay
+            else each
+            for each in found
+        ]
 
     def _build(self) -> str:
         """Run kustomize, again without each entry that needs an object which was left out."""
@@ -494,7 +502,9 @@ class KustomizeBuild:
         )
         if source is None:
             return document.moved_to(SourceLocation(name, 1, 1))
-        return document.moved_to(evolve(source.place, template=""), source.item)
+        return document.moved_to(
+            evolve(source.place, template="", overlay=(source.item, None)), source.item
+        )
 
 
 def run_kustomize(space: Workspace, files: Mapping[str, bytes], folder: str, *flags: str) -> str:

@@ -32,7 +32,7 @@ def read_rendered(
     folders = [each for each in paths if is_buildable(Path(each))]
     documents = render_folders(folders) if folders else []
     if deploying := [
-        each for each in paths if each not in folders and _contains_deployer(Path(each))
+        each for each in paths if each not in folders and contains_deployer(Path(each))
     ]:
         try:
             documents += render_folders(deploying)
@@ -52,7 +52,8 @@ def is_buildable(folder: Path) -> bool:
     return False
 
 
-def _contains_deployer(folder: Path) -> bool:
+def contains_deployer(folder: Path) -> bool:
+    """Return whether a folder has an object of Flux or Argo CD, which may deploy its files."""
     with suppress(OSError):
         files = list(filter(Path.is_file, folder.glob("*.y*ml")))
         if all(each.stat().st_size < MAX_DEFINITION_BYTES for each in files):

@@ -34,12 +34,14 @@ from wavetank.stateful.execution.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.options.claims import instance_claims
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
     UserInvariantChecker,
     invariant_that_raised,
 )
+from wavetank.stateful.support.pass_warnings import Gaps
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -147,6 +149,9 @@ class Execution(Generic[W]):
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
+    - ``steps_before_claim``: the length of the run at the last call of ``claim``.
+    - ``gaps``: the user's calls that had no effect, and those that had one.
+    - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
 
     def __init__(
@@ -179,7 +184,9 @@ class Execution(Generic[W]):
         self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
         self.steps_before_recovery: int | None = None
         self.unrecovered = ""
-        self.random_waits = 0
+        self.gaps: Gaps = {}
+        self.has_seen_blocked_drain = False
+        self.random_waits = self.steps_before_claim = 0
         self.meter: AvailabilityMeter | None = None
 
     # Simulated time.
@@ -222,6 +229,13 @@ class Execution(Generic[W]):
         self.end_construction()
         if self.first_action is None:
             self.first_action = len(self.run.actions)
+            self._add_instance_claims()
+
+    def _add_instance_claims(self) -> None:
+        known = {each.function.__name__ for each in self.own_invariants.invariants}
+        for name, claim in instance_claims(self.machine):
+            if name not in known:
+                self.own_invariants.add(claim.as_invariant(name, type(self.machine)), claim.within)
 
     def advance(self, action: Action, *, as_is: bool = False) -> None:
         """Take an enabled action as one entry of the script, or as a part of the present call.
@@ -309,7 +323,9 @@ class Execution(Generic[W]):
             return function(self.machine, **arguments)
         finally:
             self.phase = RunPhase.BETWEEN_RULES
-            self._uninitialized.discard(call.rule)
+            if call.rule in self._uninitialized:
+                self._uninitialized.remove(call.rule)
+                self._add_instance_claims()
             self.spans.append(EntryActionSpan(call, start, len(self.run.actions)))
 
     def tear_down(self) -> None:

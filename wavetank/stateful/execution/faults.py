@@ -10,10 +10,12 @@ import attrs
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import fault_named
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action, Row
 from wavetank.stateful.execution.budgets import allow_extra_fault
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.support.pass_warnings import note_call
 
 
 def inject_extra_fault(execution: Execution[Any], fault: str, target: tuple[Any, ...]) -> bool:
@@ -26,7 +28,11 @@ def inject_extra_fault(execution: Execution[Any], fault: str, target: tuple[Any,
     for action in row.enabled(granted.state):
         if _hits(action, target):
             execution.run = granted
+            note_call(execution.gaps, "")
+            if fault in ("crash_node", "cut_node"):
+                note_disturbed_node(execution, getattr(action, "node", ""))
             return execution.advance_if_enabled(action, as_is=True)
+    note_call(execution.gaps, f"inject had no effect, because {fault} was not possible")
     return False
 
 
@@ -42,7 +48,18 @@ def heal_faults(execution: Execution[Any], fault: str | None, target: tuple[Any,
         if limit in (None, getattr(model.rule_of(cause), "fault", None)) and _hits(cause, target)
     ]
     execution.take_fair_steps(schedule.heal(repairs))
+    note_call(
+        execution.gaps,
+        f"heal had no effect: no such {fault} was in place" * bool(fault and not repairs),
+    )
     return bool(repairs)
+
+
+def note_disturbed_node(execution: Execution[Any], node: str) -> None:
+    """Record whether the node that the user's code crashes, cuts off or drains has any pods."""
+    pods = control_plane_of(execution.run.state).objects("Pod")
+    is_empty = bool(pods) and all(pod.spec.node_name != node for pod in pods)
+    note_call(execution.gaps, f"node {node} had no pods to disturb" * is_empty, is_returned=False)
 
 
 def _note_target(execution: Execution[Any], fault: str, target: tuple[Any, ...]) -> None:

@@ -1,8 +1,8 @@
 """Finds the mistakes in a machine's class that would let its test pass without a word.
 
-A user may add any attribute or method. One counts as a mistake only if no code refers to it, and
-it also looks like an option, a hook, an invariant or a rule. A clear case is an error, and a
-doubtful one is a note in the summary.
+A user may add any attribute or method. One counts as a mistake only if no code refers to it. It is
+an error if it is clearly a misspelt option or hook, or the test's only check. Otherwise the test
+has checked something, and its pass gets a warning.
 """
 
 from __future__ import annotations
@@ -17,20 +17,27 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.stateful.options.claims import claims_in
+from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 from wavetank.stateful.support.user_source import (
     class_definition,
+    defined_name,
     file_of_module,
+    files_of,
     function_at,
     helpers_of,
     importers_of,
+    is_library_class,
+    is_name_read,
     last_name,
     parse_file,
+    unread_globals,
     with_called_functions,
 )
 
 CLEAR_LIKENESS = 0.82
 DOUBTFUL_LIKENESS = 0.75
-"""How like an option's name an unused attribute's must be, for an error and for a note."""
+"""How like an option's name an unused attribute's must be, for an error and for a hint."""
 
 _TEARDOWN_ADVICE = "did you mean teardown?"
 _SETUP_ADVICE = "use __init__, or add @initialize()"
@@ -42,6 +49,11 @@ _HOOKS_OF_OTHER_FRAMEWORKS = {
 
 _HELPER_PREFIXES = ("assert", "expect", "require", "wait")
 _ACTING_HELPERS = ("kubectl", "inject", "heal", "run_for", "run_until", "converge", "take")
+_CLAIM_FUNCTIONS = ("requests_succeed", "operations_finish")
+_QUERIES = ("serving_pods", "ready_pods", "pods_of", "failing_requests", "ready_endpoints")
+_PLAIN_DECORATORS = {"property", "staticmethod", "classmethod"}
+_HYPOTHESIS_MARKS = {"hypothesis_stateful_invariant", "hypothesis_stateful_rule"}
+_ARGUMENTS_OF_CLAIMS = ("needs", "within", "allow_partial", "exclude", "connection_seconds")
 _REFLECTION = ("dir", "vars", "getmembers", "getattr")
 
 _PHASES = (
@@ -65,29 +77,51 @@ _NOT_PHASES = (
 
 @frozen
 class _Suspect:
-    """What is wrong with a member if nothing uses it, and whether that ``is_clear``."""
+    """What is wrong with a member if nothing uses it, and whether that ``is_clear``.
+
+    ``is_shared`` says that it is in a base class of another module, which may offer unused helpers.
+    """
 
     message: str
     is_clear: bool
+    is_shared: bool = False
 
 
-def check_class(machine: type[Any]) -> list[str]:
-    """Return notes on the doubtful members of a class. Raises ``BadInput`` for a clear mistake."""
-    classes = [each for each in machine.__mro__ if not _is_library_class(each)]
-    notes = []
+def check_class(machine: type[Any], *, has_checks: bool) -> list[str]:
+    """Warn of the doubtful members of a class, and return notes on them. Raises ``BadInput``.
+
+    ``has_checks`` says that the machine runs some code of the user's that may assert.
+    """
+    classes = [each for each in machine.__mro__ if not is_library_class(each)]
+    notes, causes = [], list(_misplaced_globals(machine))
     for cls in classes:
         definition = class_definition(cls)
         if definition is not None:
-            _check_phases(file_of_module(cls.__module__), definition)
-        for name, suspect in _suspects(machine, cls, definition):
+            causes += _check_code(file_of_module(cls.__module__), definition)
+        for name, suspect in _suspects(machine, cls, definition, has_checks):
             if _is_used(name, classes):
                 continue
-            if suspect.is_clear and not _uses_reflection(classes):
-                raise BadInput(
-                    f"{suspect.message} (if it is a helper, use it or begin its name with _)"
-                )
+            message = f"{suspect.message} (if it is a helper, use it or begin its name with _)"
+            if not _uses_reflection(classes):
+                if suspect.is_clear:
+                    raise BadInput(message)
+                causes += [] if suspect.is_shared else [message]
             notes.append(f"{cls.__name__}.{suspect.message}")
+    for cause in causes:
+        warn_if_test_passes(machine, cause)
     return notes
+
+
+def _misplaced_globals(machine: type[Any]) -> Iterator[str]:
+    options = option_names(machine)
+
+    def is_member(name: str, value: Any) -> bool:
+        if isfunction(value):
+            return not _HYPOTHESIS_MARKS.isdisjoint(vars(value))
+        return name in options and not callable(value)
+
+    for name, _ in unread_globals(machine.__module__, is_member):
+        yield f"{name} is outside the machine's class, where it has no effect"
 
 
 def option_names(machine: type[Any]) -> list[str]:
@@ -103,16 +137,11 @@ def option_names(machine: type[Any]) -> list[str]:
     )
 
 
-def _is_library_class(cls: type) -> bool:
-    package = cls.__module__.partition(".")[0]
-    return package in ("wavetank", "hypothesis", "typing", "builtins", "abc", "unittest")
-
-
 def _suspects(
-    machine: type[Any], cls: type, definition: ast.ClassDef | None
+    machine: type[Any], cls: type, definition: ast.ClassDef | None, has_checks: bool
 ) -> Iterator[tuple[str, _Suspect]]:
-    inherited = {name for each in machine.__mro__ if _is_library_class(each) for name in vars(each)}
-    options = option_names(machine)
+    inherited = {name for each in machine.__mro__ if is_library_class(each) for name in vars(each)}
+    options, is_local = option_names(machine), cls.__module__ == machine.__module__
     body = definition.body if definition else ()
     methods = {each.name: each for each in body if isinstance(each, ast.FunctionDef)}
     for name, value in vars(cls).items():
@@ -120,11 +149,18 @@ def _suspects(
         if name.startswith("_") or name in inherited or name in options:
             continue
         # A class decorator may have made the method a rule or an invariant, which marks it.
-        is_plain = isfunction(value) and not vars(value)
-        if name in methods and is_plain and not methods[name].decorator_list:
-            suspect = _suspect_method(methods[name], cls.__module__ == machine.__module__)
-        elif not callable(value) and not hasattr(value, "__get__"):
-            suspect = _suspect_attribute(name, options, cls)
+        is_plain = not (isfunction(value) and vars(value))
+        if name in methods:
+            if is_plain and {*map(last_name, methods[name].decorator_list)} <= _PLAIN_DECORATORS:
+                suspect = _suspect_method(methods[name], is_local, has_checks)
+        elif is_plain and value is not None and not any(claims_in(value, name)):
+            is_assigned = name in map(defined_name, body) and name != "pytestmark"
+            if not hasattr(value, "__get__") and not callable(value):
+                suspect = _suspect_attribute(name, options, cls)
+            if suspect is None and is_assigned and name.islower():
+                hint = "; pass it to requests_succeed" * (name in _ARGUMENTS_OF_CLAIMS)
+                message = f"{name} is not an option, and nothing reads it{hint}"
+                suspect = _Suspect(message, False, not is_local)
         if suspect is not None:
             yield name, suspect
 
@@ -147,8 +183,8 @@ def _suspect_attribute(name: str, options: list[str], cls: type) -> _Suspect | N
     return _Suspect(f"{name} is not an option; did you mean {option}?", is_clear)
 
 
-def _suspect_method(method: ast.FunctionDef, is_local: bool) -> _Suspect | None:
-    """Judge an undecorated method. A base class in another module may offer unused helpers."""
+def _suspect_method(method: ast.FunctionDef, is_local: bool, has_checks: bool) -> _Suspect | None:
+    """Judge a method that is neither a rule nor an invariant."""
     name, nodes = method.name, list(ast.walk(method))
     likeness, hook = _closest(name, _HOOKS_OF_OTHER_FRAMEWORKS)
     if likeness == 1 or (hook == "teardown" and likeness >= 0.85):
@@ -157,7 +193,9 @@ def _suspect_method(method: ast.FunctionDef, is_local: bool) -> _Suspect | None:
     asserts = any(isinstance(each, ast.Assert) for each in nodes)
     results = [each.value for each in nodes if isinstance(each, ast.Return) and each.value]
     has_arguments = len(method.args.args) > 1 or bool(method.args.kwonlyargs)
-    if acts:
+    if any(last_name(each) in _CLAIM_FUNCTIONS for each in nodes):
+        advice = "assign its claim in the class body"
+    elif acts:
         advice = "add @rule()"
     elif asserts and not has_arguments:
         advice = "add @invariant()"
@@ -166,29 +204,13 @@ def _suspect_method(method: ast.FunctionDef, is_local: bool) -> _Suspect | None:
     else:
         return None
     is_helper = has_arguments or bool(results) or name.startswith(_HELPER_PREFIXES)
-    return _Suspect(f"{name} is never called; {advice}", is_local and not is_helper)
-
-
-def is_read_by_user(name: str, machine: type[Any]) -> bool:
-    """Return whether a class's modules read an attribute of this name, or its body the name."""
-    classes = [each for each in machine.__mro__ if not _is_library_class(each)]
-    modules = (ast.walk(parse_file(file)) for file in _files_of(classes))
-    bodies = (ast.walk(each) for each in filter(None, map(class_definition, classes)))
-    return any(
-        isinstance(node, kind) and isinstance(node.ctx, ast.Load) and last_name(node) == name
-        for kind, trees in ((ast.Attribute, modules), (ast.Name, bodies))
-        for nodes in trees
-        for node in nodes
-    )
-
-
-def _files_of(classes: list[type]) -> list[str]:
-    return list(filter(None, dict.fromkeys(file_of_module(each.__module__) for each in classes)))
+    is_clear = is_local and asserts and not is_helper and not has_checks
+    return _Suspect(f"{name} is never called; {advice}", is_clear, not is_local)
 
 
 def _is_used(name: str, classes: list[type]) -> bool:
     """Return whether these classes' modules, their importers or their helpers refer to a member."""
-    files = _files_of(classes)
+    files = files_of(classes)
     family = {each.__name__ for each in classes}
     if any(_refers_to(parse_file(file), name, family) for file in files):
         return True
@@ -225,26 +247,78 @@ def _uses_reflection(classes: list[type]) -> bool:
     )
 
 
-def check_function(function: Callable[..., Any]) -> None:
-    """Raise ``BadInput`` if a test or an invariant compares a phase with an impossible value."""
+def check_function(function: Callable[..., Any]) -> list[str]:
+    """Return the causes of warnings on a test's or an invariant's code. Raises ``BadInput``."""
     code = getattr(unwrap(function), "__code__", None)
-    if code and (definition := function_at(code.co_filename, code.co_firstlineno)):
-        _check_phases(code.co_filename, definition)
+    definition = code and function_at(code.co_filename, code.co_firstlineno)
+    return _check_code(code.co_filename, definition) if code and definition else []
 
 
-def _check_phases(file: str, definition: ast.AST) -> None:
-    for node in with_called_functions(file, definition):
-        if not isinstance(node, ast.Compare) or len(node.ops) > 1:
-            continue
-        sides = [node.left, *node.comparators]
-        if not any(map(_is_phase, sides)):
-            continue
-        for value in (each for side in sides for each in getattr(side, "elts", [side])):
-            text = value.value if isinstance(value, ast.Constant) else None
-            if isinstance(text, str) and (advice := _advice_on_phase(text)):
-                raise BadInput(
-                    f"status.phase is never {text!r} ({Path(file).name}:{value.lineno}); {advice}"
-                )
+def _check_code(file: str, definition: ast.ClassDef | ast.FunctionDef) -> list[str]:
+    """Find code that cannot check anything. An impossible phase is an error in the only check."""
+    nodes = list(with_called_functions(file, definition))
+    phases = list(_compared_phases(nodes))
+    wrong = [
+        f"status.phase is never {text!r} ({Path(file).name}:{line}); {advice}"
+        for text, line in phases
+        if (advice := _advice_on_phase(text))
+    ]
+    if wrong and len(wrong) == len(phases) and sum(isinstance(e, ast.Assert) for e in nodes) < 2:
+        raise BadInput(wrong[0])
+    blocks = (each for each in nodes if isinstance(each, ast.With))
+    may_raise = {n for each in blocks if is_name_read("raises", each) for n in ast.walk(each)}
+    return wrong + [
+        f"{problem} ({Path(file).name}:{node.lineno})"
+        for parent in nodes
+        if parent not in may_raise and isinstance(body := getattr(parent, "body", None), list)
+        for node in body
+        if (problem := _why_ineffective(node, parent, body))
+    ]
+
+
+def _why_ineffective(node: ast.stmt, parent: ast.AST, siblings: list[ast.stmt]) -> str:
+    """Return why a statement has no effect, or ""."""
+    if isinstance(node, ast.Expr):
+        value = (
+            node.value.elts[0]
+            if isinstance(node.value, ast.Tuple) and node.value.elts
+            else node.value
+        )
+        is_query = isinstance(value, ast.Call) and last_name(value.func) in (
+            *_QUERIES,
+            "all",
+            "any",
+        )
+        if is_query or isinstance(value, ast.Compare | ast.UnaryOp):
+            return "a result is discarded; add assert"
+    if isinstance(node, ast.Assert):
+        is_method = isinstance(node.test, ast.Attribute) and node.test.attr in (
+            *_QUERIES,
+            "converge",
+        )
+        if is_method or isinstance(node.test, ast.GeneratorExp | ast.Lambda):
+            return "an assertion is always true, because it tests a function or a generator"
+    if not (name := defined_name(node)) or name == "_":
+        return ""
+    if isinstance(parent, ast.ClassDef):
+        is_replaced = name in map(defined_name, siblings[siblings.index(node) + 1 :])
+        is_read = any(is_name_read(n, parent) for n in (name, "overload"))
+        return f"{name} is replaced by a later definition" if is_replaced and not is_read else ""
+    decorators = {last_name(getattr(e, "func", e)) for e in getattr(node, "decorator_list", ())}
+    is_lost = decorators & {"invariant", "rule"} and isinstance(parent, ast.FunctionDef)
+    return f"{name} is inside a function, and never runs" * bool(
+        is_lost and not is_name_read(name, parent)
+    )
+
+
+def _compared_phases(nodes: Iterable[ast.AST]) -> Iterator[tuple[str, int]]:
+    """Yield each text that a phase is compared with, and its line."""
+    for node in nodes:
+        sides = [node.left, *node.comparators] if isinstance(node, ast.Compare) else []
+        if len(sides) == 2 and any(map(_is_phase, sides)):
+            for value in (each for side in sides for each in getattr(side, "elts", [side])):
+                if isinstance(value, ast.Constant) and isinstance(value.value, str):
+                    yield value.value, value.lineno
 
 
 def _is_phase(node: ast.AST) -> bool:

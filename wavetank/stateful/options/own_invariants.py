@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from inspect import unwrap
+from inspect import isfunction, unwrap
 from traceback import walk_tb
 from typing import Any, TypeVar
 
@@ -120,9 +120,14 @@ def invariant_deadlines(machine: type[Any], invariants: Sequence[Any]) -> dict[s
         for name, each in methods.items()
         if _DEADLINE_ATTRIBUTE in getattr(each, "__dict__", ())
     }
-    for name in deadlines.keys() - {each.function.__name__ for each in invariants}:
+    decorated = {
+        name: "for_each" for name, e in methods.items() if isfunction(e) and subjects_of(e)
+    }
+    decorated |= dict.fromkeys(deadlines, "within_seconds")
+    for name in decorated.keys() - {each.function.__name__ for each in invariants}:
         raise InvalidDefinition(
-            f"{machine.__name__}.{name} has @within_seconds but is never checked; add @invariant()"
+            f"{machine.__name__}.{name} has @{decorated[name]} but is never checked; "
+            "add @invariant()"
         )
     return deadlines
 
@@ -146,33 +151,35 @@ class UserInvariantChecker:
 
     - ``evaluated``: the names of those whose preconditions have held.
     - ``false_since``: when each one with a deadline became false, if it still is.
+    - ``has_missed_deadline``: whether one was overdue, which a plain test may have expected.
     - ``deferred``: while the test lists all failing subjects, the new ones of this run.
     """
 
     def __init__(
         self, invariants: Sequence[Any], deadlines: dict[str, int], clock: Callable[[], int]
     ) -> None:
-        self._invariants, self._deadlines, self._clock = invariants, deadlines, clock
+        self.invariants, self._deadlines, self._clock = invariants, deadlines, clock
         self.evaluated: set[str] = set()
         self.false_since: dict[str, int] = {}
+        self.has_missed_deadline = False
         self._last_false: dict[str, tuple[int, BaseException]] = {}
         self._progress: dict[str, _SubjectProgress] = {}
         self.deferred: list[SubjectFailure] = []
 
     def unused_name(self, name: str) -> str:
         """Return the name, with a number if an invariant has it already."""
-        taken = {each.function.__name__ for each in self._invariants}
+        taken = {each.function.__name__ for each in self.invariants}
         return f"{name}_{len(taken) + 1}" if name in taken else name
 
     def add(self, method: Any, seconds: int | None) -> None:
         """Also check a method that has ``@invariant``, with this deadline or none."""
-        self._invariants = (*self._invariants, method.hypothesis_stateful_invariant)
+        self.invariants = (*self.invariants, method.hypothesis_stateful_invariant)
         if seconds is not None:
             self._deadlines = {**self._deadlines, method.__name__: seconds}
 
     def check(self, machine: Any, is_initialized: bool, on_begin: Callable[[str], None]) -> None:
         """Raise the first failure. ``on_begin`` is called with each name before it is evaluated."""
-        for each in self._invariants:
+        for each in self.invariants:
             on_begin(name := each.function.__name__)
             applies = is_initialized or each.check_during_init
             if not applies or not all(condition(machine) for condition in each.preconditions):
@@ -235,6 +242,16 @@ class UserInvariantChecker:
         due = progress.left.intersection(changed)
         return due | progress.false if has_waited or is_reset else due
 
+    def track_deadlines(self, name: str, keys: Collection[str]) -> dict[str, int]:
+        """Give an invariant one count for each of these keys, and return when each began.
+
+        The oldest decides whether the invariant is overdue.
+        """
+        since = {key: self.false_since.get(key, self._clock()) for key in keys}
+        others = {k: v for k, v in self.false_since.items() if not k.startswith(f"{name} ")}
+        self.false_since = others | since | ({name: min(since.values())} if since else {})
+        return since
+
     def last_deadline(self) -> int:
         """Return the time by which every invariant that is false now has missed its deadline."""
         times = (since + self._limit_of(key) + 1 for key, since in self.false_since.items())
@@ -263,6 +280,7 @@ class UserInvariantChecker:
     def _raise_if_overdue(self, name: str, until: int) -> None:
         seconds, limit = until - self.false_since[name], self._limit_of(name)
         if seconds > limit:
+            self.has_missed_deadline = True
             error = self._last_false[name][1]
             overdue = AssertionError(f"false for {seconds} s, and the limit is {limit} s\n{error}")
             raise overdue.with_traceback(error.__traceback__) from None

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import warnings
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from inspect import getattr_static
 from typing import TYPE_CHECKING, Any
 
 from hypothesis.errors import InvalidDefinition
@@ -21,6 +19,7 @@ from wavetank.model.cluster.request_paths import Router
 from wavetank.model.cluster.request_targets import resolve_needs, resolve_target
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.own_invariants import EndedViolation, deadline_key, within_seconds
 from wavetank.stateful.options.subjects import (
     ChangedSubjects,
@@ -28,6 +27,7 @@ from wavetank.stateful.options.subjects import (
     Subjects,
     is_pattern,
     parse_exclude,
+    selected_pods,
 )
 
 if TYPE_CHECKING:
@@ -81,8 +81,8 @@ def requests_succeed(
     return RequestClaim(target, within, given, excluded)
 
 
-class RequestClaim:
-    """The result of :func:`requests_succeed`. It warns if no machine ever checks it.
+class RequestClaim(Claim):
+    """The result of :func:`requests_succeed`.
 
     ``reads_every_service`` says that its target is a pattern, which may match any Service.
     """
@@ -90,9 +90,9 @@ class RequestClaim:
     def __init__(
         self, target: Any, within: int | None, options: dict[str, Any], exclude: Sequence[str] = ()
     ) -> None:
-        self.target, self.within, self.options = target, within, options
+        self.target, self.options = target, options
         self.exclude, self.reads_every_service = tuple(exclude), is_pattern(target)
-        self.is_used = False
+        super().__init__(within)
 
     def __repr__(self) -> str:
         options = self.options if self.within is None else {"within": self.within, **self.options}
@@ -100,20 +100,10 @@ class RequestClaim:
         keywords = "".join(f", {name}={value!r}" for name, value in options.items())
         return f"requests_succeed({self._target_name!r}{keywords})"
 
-    def __set_name__(self, owner: type, name: str) -> None:
-        self.is_used = True
-
-    def __bool__(self) -> bool:
-        self.is_used = True
-        raise TypeError(
-            f"{self} is a claim, not a result; to test one state, write "
-            f"`assert not state.failing_requests({self._target_name!r})`"
-        )
-
-    def __del__(self) -> None:
-        if not self.is_used:
-            message = "is never checked; assign it in a machine's body, or pass it to claim()"
-            warnings.warn(f"{self} {message}", RuntimeWarning, stacklevel=2)
+    def advice_on_assert(self) -> str:
+        """Return what to write in place of ``assert claim``."""
+        query = f"state.failing_requests({self._target_name!r})"
+        return f"to test one state, write `assert not {query}`"
 
     @property
     def _target_name(self) -> Any:
@@ -135,9 +125,7 @@ class RequestClaim:
             if since is not None and (ended := self._ended_outage(plane, service, since)):
                 raise ended
 
-        self.is_used = True
-        check_requests.__name__, check_requests.__qualname__ = name, f"{owner.__qualname__}.{name}"
-        check_requests.__module__, check_requests.__doc__ = owner.__module__, f"The claim {self}."
+        self._adopt(check_requests, name, owner)
         setattr(check_requests, _CLAIM_ATTRIBUTE, self)
         if self.reads_every_service:
             subjects = Subjects("Service", self.target, self.exclude, True, self._changed_services)
@@ -198,13 +186,6 @@ def _cold_start_hint(machine: Any, plane: ControlPlane) -> str:
     return "\nThe run begins before any pod is ready; set start_converged = True."
 
 
-def install_claims(machine: type) -> None:
-    """Replace the claims of a machine class, including inherited ones, with invariants."""
-    for name in dir(machine):
-        if isinstance(claim := getattr_static(machine, name, None), RequestClaim):
-            setattr(machine, name, claim.as_invariant(name, machine))
-
-
 def is_request_claim(function: Callable[..., Any]) -> bool:
     """Return whether an invariant's function comes from :func:`requests_succeed`."""
     return hasattr(function, _CLAIM_ATTRIBUTE)
@@ -224,3 +205,24 @@ def services_of_claims(
             needs = resolve_needs(plane, claim.options.get("needs"))
             services.update(each.key for called in needs.values() for each in called)
     return services
+
+
+def reached_callers(
+    functions: Iterable[Callable[..., Any]], plane: ControlPlane
+) -> Iterator[tuple[ObjectKey, bool]]:
+    """Yield each caller in the claims' ``needs``, and whether their requests reach its pods."""
+
+    def pods_behind(keys: Iterable[ObjectKey]) -> set[str]:
+        services: Any = filter(None, (plane.stored_object("Service", key) for key in keys))
+        return {pod.metadata.uid for each in services for pod in selected_pods(plane, each)}
+
+    for claim in (getattr(each, _CLAIM_ATTRIBUTE) for each in filter(is_request_claim, functions)):
+        if claim.reads_every_service or "needs" not in claim.options:
+            continue
+        needs = resolve_needs(plane, claim.options["needs"])
+        paths = Router(plane).paths_to(resolve_target(plane, claim.target))
+        reached, left = pods_behind(path.service for path in paths), set(needs)
+        while callers := {each for each in left if reached & pods_behind([each])}:
+            reached |= pods_behind(each.key for caller in callers for each in needs[caller])
+            left -= callers
+        yield from ((each, each not in left) for each in needs)

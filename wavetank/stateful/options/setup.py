@@ -21,6 +21,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
+from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.jobs import jobs_given
 from wavetank.core.variants.convergence import MAX_ROUNDS, NotConverged, pending_work
 from wavetank.core.variants.restrictions import (
@@ -54,6 +55,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -133,8 +135,9 @@ def _class_location_prefix(machine: type[Any]) -> str:
 
 def _build_machine_setup(machine: Any) -> MachineSetup:
     load_extensions()
-    doubts = (*check_class(machine), *describe_shadowed(machine))
     own = definitions_of(machine)
+    has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
+    doubts = (*check_class(machine, has_checks=has_checks), *describe_shadowed(machine))
     modules = {each.__module__ for each in machine.__mro__}
     check_invariants(each for each in declared_invariants() if each.check.__module__ in modules)
     model = model_named(machine.model)
@@ -158,7 +161,9 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:
             raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
-        config, notes, sources = _with_manifests(config, manifest_paths(machine, manifests))
+        config, notes, sources = _with_manifests(
+            machine, config, manifest_paths(machine, manifests)
+        )
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
     if cluster is not None and quorums:
@@ -224,8 +229,8 @@ def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
     for each in start.checker.invariants:
         if not each.module.startswith("wavetank."):
             is_own = each.module in modules or machine.user_invariants is not None
-            if is_own:
-                check_function(each.check)
+            for cause in check_function(each.check) if is_own else ():
+                warn_if_test_passes(machine, cause)
             if each.component in ("kube", "network"):
                 notes += check_process_filter(each, control_plane_of(start.state), is_own=is_own)
     return notes
@@ -330,10 +335,11 @@ def _possible_action_rules(start: Run[Any]) -> tuple[ActionRules, ActionRules, A
 
 
 def _with_manifests(
-    config: Any, paths: list[str]
+    machine: Any, config: Any, paths: list[str]
 ) -> tuple[Any, tuple[str, ...], Mapping[str, Any]]:
     """Return ``config`` with the manifests' cluster, notes on its completion, and its documents."""
-    loaded = load_machine_cluster(paths)
+    with listen_for_warnings(partial(warn_if_test_passes, machine)):
+        loaded = load_machine_cluster(paths)
     default, given = KubeConfig(), cluster_config(config)
     assert given is not None
     fields = {

@@ -3,12 +3,16 @@
 Users may name their attributes freely, so a class can have one that is named like a later option.
 It is the user's if its value is unlike the option's, and it is a method, a strategy or something
 that the user's code reads. Any other value is the option's, and is reported if it is wrong.
+
+``quorums`` is the exception. Counts by name are a natural value of the user's own, and as an option
+they change when pods are ready. If the user's code reads them, they are the user's, unless the
+class shows that it knows the options.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from inspect import getattr_static
+from inspect import getattr_static, isfunction
 from typing import Any
 
 from hypothesis.strategies import SearchStrategy
@@ -16,7 +20,10 @@ from hypothesis.strategies import SearchStrategy
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.assumptions.assumptions import VARIABLE
 from wavetank.search.assumptions.durations import DEFAULT_MAX_SECONDS
-from wavetank.stateful.options.mistakes import is_read_by_user, option_names
+from wavetank.stateful.options.mistakes import option_names
+from wavetank.stateful.options.request_claims import RequestClaim, is_request_claim
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
+from wavetank.stateful.support.user_source import is_library_class, is_read_by_user
 
 
 def _has_entry(is_like: Callable[[Any, Any], bool]) -> Callable[[Any], bool]:
@@ -53,9 +60,23 @@ _IS_LIKE_OPTION: dict[str, Callable[[Any], bool]] = {
 def is_shadowed(machine: type[Any], name: str) -> bool:
     """Return whether a class has an attribute of its own in place of this option."""
     if _IS_LIKE_OPTION[name](value := getattr_static(machine, name, None)):
-        return False
+        return name == "quorums" and bool(value) and _has_own_quorums(machine)
     is_code = callable(value) or hasattr(value, "__get__") or isinstance(value, SearchStrategy)
     return is_code or (hasattr(machine, name) and is_read_by_user(name, machine))
+
+
+def _has_own_quorums(machine: type[Any]) -> bool:
+    if is_plain_test(machine) and "quorums" in vars(machine):
+        return False
+    classes = (e for e in machine.__mro__ if not is_library_class(e) and not is_plain_test(e))
+    knows_options = any(
+        (isfunction(value) and is_request_claim(value))
+        or type(value) is RequestClaim
+        or (name != "quorums" and name in _IS_LIKE_OPTION and _IS_LIKE_OPTION[name](value))
+        for cls in classes
+        for name, value in vars(cls).items()
+    )
+    return not knows_options and is_read_by_user("quorums", machine)
 
 
 def read_option(machine: type[Any], name: str, absent: Any = None) -> Any:
@@ -68,7 +89,10 @@ def read_option(machine: type[Any], name: str, absent: Any = None) -> Any:
 
 
 def describe_shadowed(machine: type[Any]) -> Iterator[str]:
-    """Yield a note for each option that is shadowed."""
+    """Yield a note for each option that is shadowed. Warn if its value would fit the option."""
     for name in _IS_LIKE_OPTION:
         if name in option_names(machine) and is_shadowed(machine, name):
+            if _IS_LIKE_OPTION[name](getattr_static(machine, name)):
+                cause = f"{name} has no effect as an option, because your code reads it"
+                warn_if_test_passes(machine, f"{cause}; rename it, or read a constant instead")
             yield f"{machine.__name__}.{name} is taken as your own attribute, not as the option"

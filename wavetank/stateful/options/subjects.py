@@ -167,7 +167,7 @@ def _select(subjects: Subjects, plane: ControlPlane) -> Selection:
     if not selection.checked:
         hint = "\nIf the run begins before any pod exists, set start_converged = True."
         lines = (f"no {kind} is left to check", *selection.describe_unchecked())
-        raise BadInput("\n  ".join(lines) + hint * (_NO_PODS in groups))
+        raise BadInput("\n  ".join(lines) + hint * (NO_PODS in groups))
     return selection
 
 
@@ -177,7 +177,7 @@ def _matching(keys: Collection[ObjectKey], pattern: str) -> list[ObjectKey]:
     return sorted(k for k in keys if fnmatchcase(k if has_namespace else k.split("/")[-1], pattern))
 
 
-_NO_PODS = "no pods at the start"
+NO_PODS = "no pods at the start"
 
 
 def _why_unjudged(plane: ControlPlane, service: Service) -> str:
@@ -195,4 +195,4 @@ def _why_unjudged(plane: ControlPlane, service: Service) -> str:
         for each in plane.objects(kind, service.metadata.namespace)
         if not each.metadata.owner_references or kind != "ReplicaSet"
     )
-    return "scaled to zero" if is_scaled_down else _NO_PODS
+    return "scaled to zero" if is_scaled_down else NO_PODS

@@ -150,6 +150,11 @@ class MachineTest:
         blob = getattr(self.machine, "_hypothesis_internal_use_reproduce_failure", None)
         return blob is None and Phase.generate in wanted.phases
 
+    @property
+    def is_searching(self) -> bool:
+        """Whether the present run belongs to a search, and is not the replay of a stored case."""
+        return self.source is not CaseSource.STORED_FAILURES
+
     def note_case(self) -> None:
         """Record that Hypothesis has begun a test case."""
         self._has_generated |= not has_fixed_choices(current_build_context().data)

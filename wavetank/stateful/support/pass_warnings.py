@@ -5,15 +5,20 @@ Causes are collected while the test runs, also in workers, and are shown only if
 
 from __future__ import annotations
 
+import sys
 import warnings
 from inspect import unwrap
-from typing import Any
+from pathlib import Path
+from typing import Any, TypeAlias
 from weakref import WeakKeyDictionary
 
-from wavetank.stateful.support.user_source import class_definition, file_of_module
+from wavetank.stateful.support.user_source import class_definition, file_of_module, is_result_used
 
 PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 """On the class that ``tank_simulation`` makes: the name of the test, and its function."""
+
+Gaps: TypeAlias = dict[str, str]
+"""For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
 
 
 class WeakPassWarning(UserWarning):
@@ -29,8 +34,37 @@ def warn_if_test_passes(machine: Any, cause: str) -> None:
 
 
 def causes_of(machine: type[Any]) -> set[str]:
-    """Return the causes of a class that have not been shown. The set is always the same object."""
+    """Return the causes of a class that have not been shown."""
     return _causes.setdefault(machine, set())
+
+
+def restart_causes(machine: type[Any]) -> set[str]:
+    """Forget the causes of a class, and return the set that collects the next ones."""
+    _causes.pop(machine, None)
+    return causes_of(machine)
+
+
+def is_plain_test(machine: Any) -> bool:
+    """Return whether a machine, or its class, comes from ``tank_simulation``."""
+    return hasattr(machine, PLAIN_TEST_ATTRIBUTE)
+
+
+def note_gap(gaps: Gaps, key: str, cause: str) -> None:
+    """Keep the first cause, until one occurrence has none."""
+    gaps[key] = cause and gaps.get(key, cause)
+
+
+def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> None:
+    """Record the ``problem``, or "", of the call that the user's code is making.
+
+    If the result ``is_returned`` and that code uses it, the test knows of the problem.
+    """
+    frame = sys._getframe(1)
+    while frame.f_globals.get("__name__", "").startswith("wavetank.") and frame.f_back:
+        frame = frame.f_back
+    place = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
+    is_known = not problem or (is_returned and is_result_used(frame))
+    note_gap(gaps, f"{place} {is_returned}", "" if is_known else f"{problem} ({place})")
 
 
 def show_pass_warnings(machine: type[Any]) -> None:

@@ -10,10 +10,12 @@ import dis
 import linecache
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import lru_cache
+from itertools import chain
 from pathlib import Path
-from types import FrameType
+from types import CodeType, FrameType, SimpleNamespace
+from typing import Any
 
 _PROJECT_MARKERS = ("pyproject.toml", "pytest.ini", "setup.cfg", "tox.ini", ".git")
 _SKIPPED_FOLDERS = ("__pycache__", "node_modules", "site-packages")
@@ -85,6 +87,67 @@ def assert_statement_at(file: str, line: int) -> str | None:
     return None
 
 
+def is_library_class(cls: type) -> bool:
+    """Return whether a class is from wavetank, Hypothesis or Python, and not the user's."""
+    package = cls.__module__.partition(".")[0]
+    return cls is not SimpleNamespace and package in (
+        "wavetank",
+        "hypothesis",
+        "typing",
+        "builtins",
+        "abc",
+        "unittest",
+    )
+
+
+def is_read_by_user(name: str, machine: type[Any]) -> bool:
+    """Return whether a class's modules read an attribute of this name, or its body the name."""
+    classes = [each for each in machine.__mro__ if not is_library_class(each)]
+    modules = (ast.walk(parse_file(file)) for file in files_of(classes))
+    bodies = (ast.walk(each) for each in filter(None, map(class_definition, classes)))
+    return any(
+        isinstance(node, kind) and isinstance(node.ctx, ast.Load) and last_name(node) == name
+        for kind, trees in ((ast.Attribute, modules), (ast.Name, bodies))
+        for nodes in trees
+        for node in nodes
+    )
+
+
+def files_of(classes: list[type]) -> list[str]:
+    """Return the files that define these classes."""
+    return list(filter(None, dict.fromkeys(file_of_module(each.__module__) for each in classes)))
+
+
+def unread_globals(module: str, is_wanted: Callable[[str, Any], bool]) -> list[tuple[str, Any]]:
+    """Return the wanted variables that a module defines, and neither it nor an importer reads."""
+    file = file_of_module(module)
+    tree, values = parse_file(file), getattr(sys.modules.get(module), "__dict__", {})
+    return [
+        (name, values[name])
+        for name in dict.fromkeys(filter(None, map(defined_name, tree.body)))
+        if name in values and is_wanted(name, values[name])
+        if not any(is_name_read(name, each) for each in chain([tree], importers_of(file)))
+    ]
+
+
+def defined_name(statement: ast.stmt) -> str:
+    """Return the name that a ``def`` or a simple assignment binds, or ""."""
+    if isinstance(statement, ast.Assign | ast.AnnAssign) and statement.value is not None:
+        target = statement.targets[0] if isinstance(statement, ast.Assign) else statement.target
+        return target.id if isinstance(target, ast.Name) else ""
+    return statement.name if isinstance(statement, ast.FunctionDef) else ""
+
+
+def is_name_read(name: str, tree: ast.AST) -> bool:
+    """Return whether code reads or imports a variable or an attribute of this name."""
+    return any(
+        node.name == name
+        if isinstance(node, ast.alias)
+        else last_name(node) == name and isinstance(getattr(node, "ctx", None), ast.Load)
+        for node in ast.walk(tree)
+    )
+
+
 def importers_of(file: str) -> Iterator[ast.Module]:
     """Yield the other files of the project that import this one, whether or not they are loaded."""
     path = Path(file).resolve()
@@ -146,5 +209,9 @@ def last_name(node: ast.AST) -> str:
 
 def is_result_used(caller: FrameType) -> bool:
     """Return whether a frame does anything with the result of the call that it is making."""
-    later = (e for e in dis.get_instructions(caller.f_code) if e.offset > caller.f_lasti)
-    return next(later).opname != "POP_TOP"
+    return _next_operation(caller.f_code, caller.f_lasti) != "POP_TOP"
+
+
+@lru_cache(maxsize=256)
+def _next_operation(code: CodeType, offset: int) -> str:
+    return next(each.opname for each in dis.get_instructions(code) if each.offset > offset)

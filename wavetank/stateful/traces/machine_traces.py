@@ -58,7 +58,9 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     RuleInvocation,
 )
+from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
 from wavetank.stateful.options.own_invariants import original_error
+from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import assert_statement_at, file_of_module
 from wavetank.stateful.traces.rule_arguments import (
@@ -221,8 +223,9 @@ def repeat_failure_with_reads(failure: MachineFailure) -> tuple[Run[Any], Reads]
         return None
     # A class that needs arguments, or whose runs do not repeat, gets a trace without a cause.
     check = function or getattr(failure.machine, failure.name, None)
+    default = CLAIM_CODE_NAME if failure.name.startswith(INSTANCE_CLAIM_PREFIX) else failure.name
     with (
-        recording_reads(code_name(check, failure.name)) as reads,
+        recording_reads(code_name(check, default)) as reads,
         suppress(Exception, InvalidScript),
     ):
         again = failure.machine.replay_script(failure.script)[0]
@@ -311,7 +314,7 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     record, names = trace.machine, machine.own_names()
     assert record is not None
     is_known = trace.invariant in names or has_invariant(trace.model, trace.invariant)
-    if record.is_own_check and not is_known:
+    if record.is_own_check and not (is_known or trace.invariant.startswith(INSTANCE_CLAIM_PREFIX)):
         raise BadInput(
             f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
             "restore it, or delete the trace"

@@ -1,0 +1,172 @@
+"""One-line claims, such as ``requests_succeed``: finds them wherever a test has stored them.
+
+Each claim becomes an ``@invariant`` of its machine. Each is also recorded when it is made, so one
+that no machine has received fails the test.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+import warnings
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from inspect import CO_OPTIMIZED, getattr_static
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.support.user_source import is_library_class, is_read_by_user, unread_globals
+
+INSTANCE_CLAIM_PREFIX = "self_"
+"""Begins the name of a claim that is stored on an instance, which its class does not know."""
+
+MAX_DEPTH = 6
+"""The most containers around a claim."""
+
+_MADE_IN_BODY = "__wavetank_claims__"
+_ADVICE = "is never checked; give it its own name in a machine's body, or pass it to claim()"
+
+unchecked_claims: set[str] = set()
+"""The claims that functions have made during the present test, and that no machine has received."""
+
+
+class Claim:
+    """A claim that becomes an invariant, with a deadline of ``within`` seconds or none.
+
+    ``is_assigned`` says that it is an attribute of some class.
+    """
+
+    def __init__(self, within: int | None) -> None:
+        self.within, self.is_used, self.is_assigned = within, False, False
+        caller = sys._getframe(3)  # above the subclass, and the function that makes the claim
+        self._title = f"{self} ({Path(caller.f_code.co_filename).name}:{caller.f_lineno})"
+        if (body := _enclosing_class_body(caller)) is not None:
+            body.setdefault(_MADE_IN_BODY, []).append(self)
+        elif caller.f_locals is not caller.f_globals:
+            unchecked_claims.add(self._title)
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self.is_assigned = True
+        self.mark_used()
+
+    def __bool__(self) -> bool:
+        self.mark_used()
+        raise TypeError(f"{self} is a claim, not a result; {self.advice_on_assert()}")
+
+    def __del__(self) -> None:
+        if not self.is_used:
+            warnings.warn(f"{self} {_ADVICE}", RuntimeWarning, stacklevel=2)
+
+    def mark_used(self) -> None:
+        """Record that the claim is checked, or that its misuse has been reported."""
+        self.is_used = True
+        unchecked_claims.discard(self._title)
+
+    def advice_on_assert(self) -> str:
+        """Return what to write in place of ``assert claim``."""
+        return "pass it to claim(), or assign it in a machine's body"
+
+    def as_invariant(self, name: str, owner: type) -> Callable[..., None]:
+        """Return a method with ``@invariant`` that checks the claim, as if ``owner`` defined it."""
+        raise NotImplementedError
+
+    def _adopt(self, check: Callable[..., None], name: str, owner: type) -> None:
+        self.mark_used()
+        check.__name__, check.__qualname__ = name, f"{owner.__qualname__}.{name}"
+        check.__module__, check.__doc__ = owner.__module__, f"The claim {self}."
+
+
+def _enclosing_class_body(frame: FrameType) -> dict[str, Any] | None:
+    """Return the namespace of the class whose body is running, even if it has called a helper."""
+    while frame.f_code.co_flags & CO_OPTIMIZED and frame.f_back is not None:
+        frame = frame.f_back
+    return frame.f_locals if "__qualname__" in frame.f_locals else None
+
+
+def describe_unchecked_claim() -> str:
+    """Return why the test must fail, if it has made a claim that nothing checks."""
+    return f"{min(unchecked_claims)} {_ADVICE}" if unchecked_claims else ""
+
+
+def claims_in(
+    value: Any, name: str, depth: int = 0, seen: set[int] | None = None
+) -> Iterator[tuple[str, Claim]]:
+    """Yield the claims in a value, each with a name such as ``claims_2`` or ``claims_web``."""
+    kind = type(value)  # a proxy may fake __class__
+    seen = set() if seen is None else seen
+    if id(value) in seen or depth > MAX_DEPTH:
+        return
+    seen.add(id(value))
+    members: Any = ()
+    if issubclass(kind, Claim):
+        yield name, value
+    elif issubclass(kind, Mapping):
+        members = [*value.items(), *enumerate(value, 1)]
+    elif issubclass(kind, list | tuple | deque):
+        members = enumerate(value, 1)
+    elif issubclass(kind, set | frozenset):
+        members = enumerate(sorted((e for e in value if isinstance(e, Claim)), key=repr), 1)
+    elif not is_library_class(owner := value if issubclass(kind, type) else kind):
+        members = () if hasattr(owner, "setup_state") else getattr(value, "__dict__", {}).items()
+    for key, member in members:
+        if type(member) not in (str, int) and key != _MADE_IN_BODY:
+            part = re.sub(r"\W+", "_", str(key)) if isinstance(key, str | int) else "item"
+            yield from claims_in(member, f"{name}_{part}", depth + 1, seen)
+
+
+def install_claims(machine: Any) -> None:
+    """Give a machine class an invariant for each of its claims. Raises ``BadInput``."""
+    for name in getattr(machine, "_wavetank_contained_claims", ()):
+        setattr(machine, name, None)  # a subclass may have replaced the container
+    machine._wavetank_contained_claims = []
+    classes = [each for each in machine.__mro__ if not is_library_class(each)]
+    members = {k: v for each in reversed(classes) for k, v in vars(each).items() if k[:2] != "__"}
+    for name, value in members.items():
+        if isinstance(value, Claim):
+            setattr(machine, name, value.as_invariant(name, machine))
+    for name, claim in (*_contained_claims(machine, members), *_module_claims(machine)):
+        while getattr_static(machine, name, None) is not None:
+            name += "_"
+        setattr(machine, name, claim.as_invariant(name, machine))
+        machine._wavetank_contained_claims.append(name)
+    for cls in classes:
+        stored = {c for k, v in vars(cls).items() if k[:2] != "__" for _, c in claims_in(v, k)}
+        for claim in vars(cls).get(_MADE_IN_BODY, ()):
+            if not claim.is_used and claim not in stored:
+                raise BadInput(f"{cls.__name__}: {claim._title} {_ADVICE}")
+
+
+def _contained_claims(machine: Any, members: Mapping[str, Any]) -> Iterator[tuple[str, Claim]]:
+    """Yield the claims in containers, unless classes choose their own claims from one."""
+    for attribute, value in members.items():
+        found = [] if isinstance(value, Claim) else list(claims_in(value, attribute))
+        if not (any(c.is_assigned for _, c in found) and is_read_by_user(attribute, machine)):
+            yield from found
+
+
+def _module_claims(machine: Any) -> Iterator[tuple[str, Claim]]:
+    """Yield the claims in the variables of a machine's module that no code reads."""
+
+    def has_claims(name: str, value: Any) -> bool:
+        return hasattr(machine, "claim") and not callable(value) and any(claims_in(value, name))
+
+    for name, value in unread_globals(machine.__module__, has_claims):
+        cause = f"nothing reads {name}, so every test of its module checks it; move it into a class"
+        warn_if_test_passes(machine, cause)
+        yield from claims_in(value, name)
+
+
+def instance_claims(machine: Any) -> Iterator[tuple[str, Claim]]:
+    """Yield the claims in the user's attributes of an instance."""
+    for attribute, value in vars(machine).items():
+        if attribute not in machine._wavetank.built_in_attributes:
+            for name, claim in claims_in(value, INSTANCE_CLAIM_PREFIX + attribute):
+                cause = (
+                    f"the search cannot plan for the claim in self.{attribute}, so it may not vary "
+                    "durations and placement; assign it in the class body"
+                )
+                warn_if_test_passes(machine, cause)
+                yield name, claim

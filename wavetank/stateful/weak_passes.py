@@ -1,0 +1,259 @@
+"""Compares what a test has declared with what its runs did, for the warnings of a pass.
+
+After each run, every declaration gets a *gap*: why it had no effect in that run, or "" if it had
+one. A gap that no run of the test has closed becomes a warning.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.variants.restrictions import fault_named, operation_named, parse_names
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.kind_names import QueryError
+from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
+from wavetank.model.interface import Row
+from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
+from wavetank.stateful.execution.execution import Execution, RunPhase
+from wavetank.stateful.options.mistakes import option_names
+from wavetank.stateful.options.operation_claims import Unfinished, unfinished_operations
+from wavetank.stateful.options.request_claims import is_request_claim, reached_callers
+from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test, note_gap
+from wavetank.stateful.support.user_source import is_read_by_user
+
+MAX_PLAY_OUTS = 8
+"""How often a copy of a run plays on, while its operations make progress."""
+
+NAMED = "named "
+"""Begins the key of the gap of a fault or user operation that the options name."""
+
+_REQUIREMENTS = {
+    "lose_zone": "nodes with the label topology.kubernetes.io/zone",
+    "lose_readiness": "a pod without a Behaviour or durations",
+    "reconnect": "KubeConfig(api_servers=2)",
+    "stop_leader": "KubeConfig(controller_replicas=2)",
+    "miss_deadline": "KubeConfig(controller_replicas=2)",
+    "change_load": "an autoscaler with a CPU utilization target, and CPU requests",
+    "set_behaviour": "an image in behaviours",
+    "uncordon": "an earlier cordon or drain",
+    "untaint_node": "an earlier taint_node",
+    "rollback": "an earlier rollout of a Deployment",
+    "label_node": "a workload with a nodeSelector",
+    "scale": "a Deployment or StatefulSet",
+    "add_node": "KubeConfig.spare_nodes",
+    "patch": "KubeConfig.patches",
+    "delete_matching": "KubeConfig.deletions",
+}
+
+_SEARCH_OPTIONS = ("max_user_operations", "max_disturbances", "vary", "reduce", "margins")
+_TIMED_KINDS = ("Job", "CronJob")
+
+
+def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
+    """Add the gaps of a run that is over to those of its test."""
+    found = list(execution.gaps.items())
+    plane, setup = control_plane_of(execution.run.state), execution.setup
+    if setup.generates is None:
+        found += _disturbance_gaps(execution, gaps)
+    if setup.assumptions is not None:
+        found += (*_option_gaps(execution, plane), *_load_gaps(plane))
+        found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
+        has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
+        has_ended &= not execution.own_invariants.has_missed_deadline
+        if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
+            found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
+    for key, cause in found:
+        note_gap(gaps, key, cause)
+
+
+def _named_disturbances(execution: Execution[Any]) -> Iterator[tuple[str, str, list[Row[Any]]]]:
+    """Yield the option, the name and the rules of each fault and user operation that is named."""
+    machine, model = type(execution.machine), execution.run.model
+    for name in (name for name, count in (machine.faults or {}).items() if count):
+        limit = fault_named(model, name)
+        yield "faults", name, [row for row in model.rules if row.fault == limit]
+    names = getattr(machine, "user_operations", None) or ()
+    for name in parse_names(names) if isinstance(names, str) else names:
+        action = operation_named(name)
+        yield "user_operations", name, [row for row in model.rules if row.name == action]
+
+
+def _disturbance_gaps(execution: Execution[Any], gaps: Gaps) -> Iterator[tuple[str, str]]:
+    run, machine = execution.run, type(execution.machine)
+    for option, name, rows in _named_disturbances(execution):
+        if gaps.get(key := f"{NAMED}{option} {name}") == "":
+            continue
+        if not {row.action for row in rows}.isdisjoint(map(type, run.actions)):
+            yield key, ""
+        elif is_plain_test(machine):
+            # A machine that is also searched names more than one plain test uses.
+            if option in vars(machine) or not _is_disturbed(execution):
+                yield key, f"{option}: {name} never happened; a plain test must cause it itself"
+        else:
+            needs = _REQUIREMENTS.get(name, "a target that this cluster lacks")
+            if option == "user_operations" and getattr(machine, "max_user_operations", 1) == 0:
+                needs = "max_user_operations above 0"
+            is_possible = any(_is_possible(execution, row) for row in rows)
+            yield (
+                key,
+                "" if is_possible else f"{option}: {name} could never happen; it needs {needs}",
+            )
+
+
+def _is_possible(execution: Execution[Any], row: Row[Any]) -> bool:
+    """Faults of requests and messages are enabled only for moments, so their limit decides."""
+    states = execution.setup.start.state, execution.run.state
+    is_cluster = isinstance(control_plane_of(states[0]), ControlPlane)
+    is_brief = not is_cluster or "." in row.name or issubclass(row.action, OfProgram)
+    return any(row.allowed(each) and (is_brief or any(row.enabled(each))) for each in states)
+
+
+def _is_disturbed(execution: Execution[Any]) -> bool:
+    return any(is_disturbance(execution.run.model, each) for each in execution.run.actions)
+
+
+def _start_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
+    """Yield the gaps that are the same in all runs."""
+    machine: Any = type(execution.machine)
+    own, start = execution.definitions, control_plane_of(execution.setup.start.state)
+    invariants = [each.function for each in execution.own_invariants.invariants]
+    with suppress(QueryError):  # a Service is missing before a cold start
+        for caller, is_reached in reached_callers(invariants, start):
+            cause = f"needs: no claimed request reaches {caller}; write {{caller: [what it calls]}}"
+            yield f"needs {caller}", "" if is_reached else cause
+    if (
+        machine.manifests is None
+        and machine.config is None
+        and any(map(is_request_claim, invariants))
+    ):
+        yield "manifests", "its claim is about the built-in example cluster; set manifests"
+    options = option_names(machine)
+    for name in vars(execution.machine).keys() & options:
+        if not is_read_by_user(name, machine):
+            yield name, f"{name} is set on the instance, where it has no effect as an option"
+    if is_plain_test(machine):
+        for name in (each for each in _SEARCH_OPTIONS if vars(machine).get(each)):
+            yield name, f"{name} is an option of the search, and a plain test makes only one run"
+        return
+    if (
+        machine.max_user_operations
+        and not start.config.user_operations
+        and machine.user_operations is not None
+    ):
+        yield "limit", "max_user_operations has no effect, because user_operations is empty"
+    is_timed = start.config.behaviours or any(map(start.objects, _TIMED_KINDS))
+    may_change = is_timed or own.rules or execution.setup.faults or execution.setup.user_operations
+    if (
+        invariants
+        and machine.start_converged
+        and not may_change
+        and not any(_named_disturbances(execution))
+    ):
+        yield "idle", "nothing disturbs the cluster; name faults or user_operations, or add a rule"
+
+
+def _option_gaps(execution: Execution[Any], plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    machine: Any = type(execution.machine)
+    run, start = execution.run, control_plane_of(execution.setup.start.state)
+    for name in machine.fault_seconds:
+        limit = fault_named(run.model, name)
+        is_used = limit in {row.fault for row in execution.setup.faults} or any(
+            getattr(run.model.rule_of(each), "fault", None) == limit for each in run.actions
+        )
+        if not is_plain_test(machine) or "fault_seconds" in vars(machine):
+            yield f"heals {name}", "" if is_used else f"fault_seconds: {name} never happened"
+    durations = read_option(machine, "durations", {})
+    if "run" in durations:
+        has_job = any(map(plane.objects, _TIMED_KINDS))
+        yield "run", "" if has_job else "durations: run has no effect, because there is no Job"
+    for name, given in durations.items():
+        if isinstance(given, dict) and given.get("startup") and name != "*":
+            before, after = (_containers_of(each, name) for each in (start, plane))
+            cause = (
+                f"durations: the start-up of {name} has no effect, because its first pods start "
+                "at once, and no other did"
+            )
+            yield f"startup {name}", cause if before and after <= before else ""
+
+
+def _containers_of(plane: ControlPlane, workload: str) -> set[tuple[str, int]]:
+    """Identify the running containers by their pods and restart counts."""
+    with suppress(QueryError):
+        return {
+            (pod.metadata.uid, sum(each.restart_count for each in pod.status.container_statuses))
+            for pod in plane.pods_of(workload)
+        }
+    return set()
+
+
+def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    """Yield a gap for each metric of ``set_load``."""
+    for patch in (each for each in plane.config.patches if each.mentions(LOAD_ANNOTATION_PREFIX)):
+        if (workload := plane.stored_object(patch.kind, patch.name)) is None:
+            continue
+        title = f"{patch.kind} {key_of(workload)}"
+        scaler = autoscaler_of(plane, title)
+        inactive = next((each.text for each in explain_inactive_autoscaler(plane, workload)), "")
+        for name in workload.metadata.annotations:
+            if (metric := name.removeprefix(LOAD_ANNOTATION_PREFIX)) != name:
+                is_read = scaler is not None and repr(metric) in str(scaler.spec.metrics)
+                why = inactive if is_read else f"no autoscaler of {title} reads {metric!r}"
+                yield f"load {title} {metric}", why and f"set_load has no effect: {why}"
+
+
+def _operation_gaps(execution: Execution[Any], gaps: Gaps) -> Iterator[tuple[str, str]]:
+    """Yield a gap for the first operation of each kind that the run leaves unfinished."""
+    machine, has_claims = execution.machine, bool(execution.own_invariants.invariants)
+    pending = {
+        each.title: each
+        for each in unfinished_operations(machine, control_plane_of(execution.run.state))
+        if _gap_key(each) not in gaps and (has_claims or each.workload is None)
+        if each.workload is not None or not execution.has_seen_blocked_drain
+    }
+    stuck = _never_finished(machine, execution.run) if pending else {}
+    for title, each in pending.items():
+        if title in stuck:
+            advice = "to fail on this, claim operations_finish()"
+            yield _gap_key(each), f"{title} can never end: {stuck[title]}; {advice}"
+        elif has_claims and is_plain_test(machine):
+            yield _gap_key(each), f"it ends before {title} does; let more time pass with run_for"
+
+
+def _gap_key(operation: Unfinished) -> str:
+    return "drain" if operation.workload is None else operation.title
+
+
+def _never_finished(machine: Any, run: Run[Any]) -> dict[str, str]:
+    """Play on without faults or checks, and return the obstacle of each operation that remains."""
+    state, left = run.state, dict[str, str]()
+    schedule = FairSchedule(run.model, lambda: state)
+    for _ in range(MAX_PLAY_OUTS):
+        for action in schedule.play_out():
+            before, state = state, run.model.step(state, action).state
+            schedule.note(before, action, state)
+        found = unfinished_operations(machine, control_plane_of(state))
+        earlier, left = left, {each.title: each.obstacle for each in found}
+        if left == earlier or not left:
+            return left
+    return {}
+
+
+def _deadline_gaps(execution: Execution[Any], plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    run, advice = execution.run, "so its deadline is undecided; let more time pass with run_for"
+    for key, since in execution.own_invariants.false_since.items():
+        name = key.partition(" ")[0]
+        yield (
+            f"open {name}",
+            f"it ends while {name} has been false for {plane.clock - since} s, {advice}",
+        )
+    if run.checker.last_deadline(run.readings) > plane.clock and is_plain_test(execution.machine):
+        yield "open", f"it ends while an @always invariant is false, {advice}"
