@@ -65,7 +65,7 @@ def run_test(machine, examples=1, number=0, **more):
         case().runTest()
     finally:
         totals = pop_totals()
-    return "\n".join(line for each in totals for line in each.describe())
+    return "\n".join(line for each in totals for line in each.describe(is_verbose=True))
 
 
 @pytest.fixture

@@ -30,8 +30,8 @@ from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
 from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
-from wavetank.stateful.options.closing_servers import ClosingServerWatch
 from wavetank.stateful.options.claims import describe_unchecked_claim
+from wavetank.stateful.options.closing_servers import ClosingServerWatch
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.mistakes import check_function
 from wavetank.stateful.options.operation_claims import OPERATIONS_CODE_NAME

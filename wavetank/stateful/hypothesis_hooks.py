@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial, wraps
 from inspect import getclosurevars, isfunction
 from sys import exception as current_exception
@@ -20,7 +20,8 @@ from hypothesis.control import cleanup, current_build_context, currently_in_test
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.support.errors import BadInput
-from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.core.variants.convergence import NotConverged
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.execution import Execution, RunMode
 from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import SCRIPT_BEING_REPLAYED, rerun_script
@@ -31,6 +32,7 @@ from wavetank.stateful.execution.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.options.definitions import MachineKind, definitions_of, is_built_in_rule
 from wavetank.stateful.options.own_invariants import is_invalid_invariant
 from wavetank.stateful.options.setup import (
@@ -38,10 +40,15 @@ from wavetank.stateful.options.setup import (
     with_builtin_invariants,
     without_builtin_invariants,
 )
-from wavetank.stateful.phases.context import CaseSource, case_conditions
+from wavetank.stateful.phases.context import CaseSource, MachineTest, case_conditions
+from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
-from wavetank.stateful.phases.stored_timelines import draw_case_key, play_timeline_of_case
-from wavetank.stateful.phases.timelines import has_timelines
+from wavetank.stateful.phases.stored_timelines import (
+    draw_case_key,
+    draw_case_opening,
+    play_timeline_of_case,
+)
+from wavetank.stateful.phases.timelines import has_timelines, may_have_timelines
 from wavetank.stateful.phases.without_runner import search_timelines_if_skipped, shrink_and_report
 from wavetank.stateful.statistics import (
     count_run,
@@ -53,6 +60,7 @@ from wavetank.stateful.statistics import (
 from wavetank.stateful.support.cpu_limit import check_cpu_limit
 from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
 from wavetank.stateful.support.progress import show_progress
+from wavetank.stateful.support.stored_draws import VARIED_HEADER, DrawFunction
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -97,14 +105,33 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
         skip_wavetank_constant_scan()
         start = starts.draw(context.data.draw)
         setup = start.setup
-    execution = Execution(machine, setup, RunMode.LIVE, start, fair_time)
-    execution.opening = () if start is None else start.opening
+    opening, case_opening = () if start is None else start.opening, None
+    if may_have_timelines(type(machine)) and has_claims_to_vary(type(machine), setup):
+        case_opening = draw_case_opening(machine._wavetank_test, context.data.draw)
+        if case_opening.header == VARIED_HEADER:
+            setup, start = _draw_setup(machine._wavetank_test, context.data.draw)
+    # Durations mean nothing if time can pass while work is pending.
+    is_varied = isinstance(start, Assumptions)
+    execution = Execution(machine, setup, RunMode.LIVE, start, fair_time or is_varied)
+    execution.opening, execution.case_opening = opening, case_opening
     if not getattr(context, "is_final", False):
         cleanup(
-            lambda: count_run(type(machine), setup, execution.run, execution.steps_before_recovery)
+            lambda: count_run(
+                type(machine), setup, execution.run, execution.steps_before_recovery, is_varied
+            )
         )
         cleanup(lambda: count_user_code(machine))
     return execution
+
+
+def _draw_setup(test: MachineTest, draw: DrawFunction) -> tuple[MachineSetup, Any]:
+    """Return the set-up and the start of a run with drawn assumptions, if the cluster starts so."""
+    setup = test.setup()
+    assert setup.assumptions is not None
+    with exclude_from_deadline(), suppress(NotConverged):
+        if (assumptions := draw_assumptions(setup.assumptions, draw)) != LUCKIEST:
+            return test.setup_under(assumptions), assumptions
+    return setup, None
 
 
 def _describe_random_runs(machine: type[Any]) -> str:
@@ -165,9 +192,9 @@ def check_invariants(machine: ModelMachine[Any], *_args: Any, **_kwargs: Any) ->
     is_new_case = is_first and execution.mode is RunMode.LIVE and currently_in_test_context()
     if is_new_case and has_timelines(machine):
         draw = current_build_context().data.draw
-        key = draw_case_key(draw)
+        key, header = execution.case_opening or (draw_case_key(draw), None)
         search_timelines_if_skipped(machine, key)
-        if (found := play_timeline_of_case(machine, key, draw)) is not None:
+        if (found := play_timeline_of_case(machine, key, draw, header)) is not None:
             _raise_failure(machine, found)
 
 

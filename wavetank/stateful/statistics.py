@@ -37,6 +37,7 @@ from wavetank.stateful.options.filters import (
 from wavetank.stateful.options.setup import MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
+from wavetank.stateful.search_scope import SearchScope
 from wavetank.stateful.support.pass_warnings import (
     Gaps,
     causes_of,
@@ -77,7 +78,9 @@ class MachineTotals:
     - ``refinement``: the runs that refinement checks covered, and those they did not.
     - ``timelines``: what the systematic search covered, once it has ended without a failure.
     - ``reduction``: the lines that say which part of the cluster it searched.
-    - ``assumptions``: the lines that say which durations and placements were tried.
+    - ``scope``: the short summary, if the timelines have varied durations or placements.
+    - ``assumptions``: the lines that say which of those were tried.
+    - ``drawn_runs``: the random runs for which Hypothesis has drawn them.
     - ``margins``: the lines that say how close the timelines came to a failure, on request.
     - ``lineage``: the lines that say which sets of more than two disturbances were tried.
     - ``unplayed``: the user's rules that no timeline called.
@@ -140,6 +143,13 @@ class MachineTotals:
     gaps: Gaps = field(factory=dict)
     has_searched: bool = False
     inherited_invariants: frozenset[str] = frozenset()
+    scope: SearchScope | None = None
+    drawn_runs: int = 0
+
+    def end_timelines(self, coverage: TimelineCoverage) -> None:
+        """Record what the timelines have covered under the luckiest assumptions."""
+        self.timelines = coverage
+        self.unplayed = [name for name, count in self.calls.items() if not count]
 
     def without_counts(self) -> MachineTotals:
         """Return totals of the same machine in which no timeline has been counted."""
@@ -150,6 +160,7 @@ class MachineTotals:
             reached=set(),
             refinement=Counter(),
             timelines=None,
+            scope=None,
             sampled=set(),
             calls=dict.fromkeys(self.calls, 0),
             faults=Counter(),
@@ -204,22 +215,23 @@ class MachineTotals:
     def _details(self, is_verbose: bool) -> Iterator[str]:
         for name, selection in self.selections.items():
             yield from selection.describe(name, is_verbose)
-        if self.timelines is not None:
-            more = "" if self.timelines.is_complete else "; a higher max_examples tries more"
-            yield f"timelines: {self.timelines.describe()}{more}"
-        yield from self.assumptions
-        yield from self.lineage
+        has_all = is_verbose or self.scope is None
+        if self.scope is not None:
+            drawn = f", {self.drawn_runs:,} with drawn durations and placements" * bool(
+                self.drawn_runs
+            )
+            unchecked = ["wavetank's built-in invariants"] if self.defers_built_ins else []
+            yield from self.scope.describe(
+                [format_count(self.runs, "random run") + drawn], unchecked
+            )
+        if has_all:
+            yield from self._describe_search()
         yield from self.reduction
         yield from (f"margin: {each}" for each in self.margins)
-        if self.calls:
-            yield f"rules called: {_format_counts(self.calls)}"
         if self.sampled:
             yield f"timelines tried only some arguments of: {', '.join(sorted(self.sampled))}"
         if only_random := [name for name in self.unplayed if self.calls[name]]:
             yield f"called only in random runs: {', '.join(only_random)}"
-        yield f"faults injected: {_format_counts(dict(self.faults.most_common())) or 'none'}"
-        if self.operations:
-            yield f"user operations: {_format_counts(dict(self.operations.most_common()))}"
         for message, count in self.requests.rejected.most_common(MAX_LISTED):
             yield f"rejected {format_count(count, 'time')}: {message}"
         if self.requests.unchanged and not self.requests.accepted:
@@ -241,10 +253,22 @@ class MachineTotals:
                 f"which Kubernetes allows there; for example, {example}"
             )
         yield from _describe_unmodelled(self.requests.unmodelled)
-        if self.defers_built_ins:
+        if self.defers_built_ins and has_all:
             yield _MODEL_NOT_CHECKED
-        if self.cluster:
+        if self.cluster and has_all:
             yield f"cluster: {self.cluster}"
+
+    def _describe_search(self) -> Iterator[str]:
+        if self.timelines is not None:
+            more = "" if self.timelines.is_complete else "; a higher max_examples tries more"
+            yield f"timelines: {self.timelines.describe()}{more}"
+        yield from self.assumptions
+        yield from self.lineage
+        if self.calls:
+            yield f"rules called: {_format_counts(self.calls)}"
+        yield f"faults injected: {_format_counts(dict(self.faults.most_common())) or 'none'}"
+        if self.operations:
+            yield f"user operations: {_format_counts(dict(self.operations.most_common()))}"
 
     def raise_if_nothing_tested(self) -> None:
         """Raise :class:`NothingTested` if the runs could not have found a violation."""
@@ -311,10 +335,13 @@ def _format_counts(counts: dict[str, int]) -> str:
 _totals: dict[type[Any], MachineTotals] = {}
 
 
-def count_run(machine: Any, setup: MachineSetup, run: Run[Any], steps: int | None) -> None:
+def count_run(
+    machine: Any, setup: MachineSetup, run: Run[Any], steps: int | None, is_drawn: bool = False
+) -> None:
     """Add a finished run, of which the first ``steps`` actions count (None: all)."""
     totals = totals_of(machine, setup)
     totals.runs += 1
+    totals.drawn_runs += is_drawn
     totals.steps += (len(run.actions) if steps is None else steps) - len(setup.start.actions)
     _count_coverage(totals, setup.start, run)
 

@@ -88,7 +88,9 @@ class Assumptions:
             others = {k: n for k, n in self.chosen.items() if not k.startswith(f"{name} ")}
             yield evolve(self, chosen=FrozenMap(others))
         for name in self.chosen:
-            yield evolve(self, chosen=FrozenMap({k: n for k, n in self.chosen.items() if k != name}))
+            yield evolve(
+                self, chosen=FrozenMap({k: n for k, n in self.chosen.items() if k != name})
+            )
         # A failure that either would explain keeps what the application does.
         for name in sorted(self.longest, key=lambda name: name not in KUBELET_DURATIONS):
             yield evolve(self, longest=tuple(each for each in self.longest if each != name))
@@ -179,7 +181,7 @@ class AssumptionSpace:
         return [Assumptions(each) for each in dict.fromkeys((slow, self._varying())) if each]
 
     def variables(self) -> list[tuple[str, str, Range]]:
-        """Return each duration that is varied: its container or workload, its name and its range."""
+        """Return the container or workload, the name and the range of each varied duration."""
         return [
             (part, name, possible)
             for key, name, possible in (self.ranges if DURATIONS in self.vary else ())
@@ -189,7 +191,10 @@ class AssumptionSpace:
 
     def may_restart(self) -> bool:
         """Return whether a start-up can be long enough for a probe to restart its container."""
-        return any(n == STARTUP and each.is_declared and each.least < each.most for _, n, each in self.ranges)
+        return any(
+            n == STARTUP and each.is_declared and each.least < each.most
+            for _, n, each in self.ranges
+        )
 
     def undeclared_servers(self) -> tuple[list[str], list[str]]:
         """Return the workloads and the images that outlive SIGTERM, and may or may not accept."""
@@ -222,7 +227,10 @@ class AssumptionSpace:
         """Return the seconds of one run, by duration and workload."""
         found: dict[str, dict[str, int]] = {}
         for key, name, possible in self.ranges:
-            own = {e: self.seconds(assumptions, e, name, possible) for e in self.ranges.keys_of(key, name)}
+            own = {
+                e: self.seconds(assumptions, e, name, possible)
+                for e in self.ranges.keys_of(key, name)
+            }
             is_uniform = len(set(own.values())) == 1
             found.setdefault(name, {}).update({key: max(own.values())} if is_uniform else own)
         return found

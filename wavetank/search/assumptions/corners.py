@@ -48,10 +48,14 @@ def further_corners(space: AssumptionSpace) -> list[Assumptions]:
     return [each for each in corners if each != LUCKIEST]
 
 
-def _slow_sets(varying: list[tuple[str, str]], are_few: bool) -> Iterator[frozenset[tuple[str, str]]]:
+def _slow_sets(
+    varying: list[tuple[str, str]], are_few: bool
+) -> Iterator[frozenset[tuple[str, str]]]:
     """Yield the durations that are at their upper end in each corner."""
     names = [name for name in _OF_CONTAINERS if any(name == each[0] for each in varying)]
-    uniform = [{n for n, is_slow in zip(names, ends, strict=True) if is_slow} for ends in _ends(names)]
+    uniform = [
+        {n for n, is_slow in zip(names, ends, strict=True) if is_slow} for ends in _ends(names)
+    ]
     yield from (frozenset(each for each in varying if each[0] in slow) for slow in uniform)
     # Each container is in one corner, and all others are in the opposite one.
     for slow in sorted(uniform, key=lambda each: STARTUP not in each):

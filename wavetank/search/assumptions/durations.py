@@ -186,7 +186,9 @@ class DurationRanges:
         def shown(name: str) -> dict[str, Range]:
             found: dict[str, Range] = {}
             for key, own in self._of_present_workloads().items():
-                parts = {e: show(e, name, own[name]) for e in self.keys_of(key, name) if name in own}
+                parts = {
+                    e: show(e, name, own[name]) for e in self.keys_of(key, name) if name in own
+                }
                 found |= {key: min(parts.values())} if len(set(parts.values())) == 1 else parts
             return found
 

@@ -6,8 +6,11 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
+from attrs import evolve
+
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.objects_read import Query, listening_to_queries
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.lineage.support import Need, PodSource, Support, SupportTracker, sources_of
 from wavetank.search.lineage.threats import Threat, Turn, threats_to
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recovery_steps
@@ -35,9 +38,9 @@ class LineageSearch:
     - ``is_exhausted``: whether the solver has shown that no proposal is left.
     """
 
-    def __init__(self, steps: float, size: int) -> None:
+    def __init__(self, steps: float, size: int, assumptions: Assumptions = LUCKIEST) -> None:
         self.size, self._steps_left = size, steps
-        self.timeline, self.known = Timeline(), StepCache()
+        self.timeline, self.known = Timeline(assumptions=assumptions), StepCache()
         self.chosen: Sequence[Threat] = ()
         self.waits = self.is_exhausted = False
         self.sets = self.largest = 0
@@ -80,7 +83,7 @@ class LineageSearch:
         self.is_exhausted = not groups
 
     def _find_first_support(self, subject: TimelineTarget) -> None:
-        self.timeline = Timeline(self._openings.popleft())
+        self.timeline = evolve(self.timeline, opening=self._openings.popleft())
         queries: list[Query] = []
         with listening_to_queries(lambda query, frame: queries.append(query)):
             self._openings.extend(subject.begin(self.timeline.opening))
@@ -101,7 +104,7 @@ class LineageSearch:
 
         They happen at once. With ``waits``, the work that an operation causes is done first.
         """
-        self.timeline, start = Timeline(self.timeline.opening), len(subject.run.actions)
+        self.timeline, start = evolve(self.timeline, disturbances=()), len(subject.run.actions)
         subject.begin(self.timeline.opening)
         after = _work(subject, subject.take)
         subject.check_only_claims()

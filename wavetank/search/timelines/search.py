@@ -97,21 +97,27 @@ class TimelineCoverage:
 
     def describe(self) -> str:
         """Return a phrase such as ``all 6 single disturbances and 212 of 212 pairs``."""
-        count = len(self.singles)
-        if not self.played[SearchStage.SINGLES]:
-            is_cut_short = self.left[SearchStage.SINGLES]
-            return "none was completed within the limit" if is_cut_short else "none could be played"
-        if not count and not self.left[SearchStage.SINGLES]:
-            return "the undisturbed run; no disturbance is possible"
-        if self.left[SearchStage.SINGLES]:
-            singles = f"{self._format_progress(SearchStage.SINGLES, count)} single disturbances"
-        else:
-            singles = f"all {count:,} single disturbances" if count > 1 else "the one disturbance"
+        singles = self.describe_singles()
+        if not self.played[SearchStage.SINGLES] or not (
+            self.singles or self.left[SearchStage.SINGLES]
+        ):
+            return singles
         if self.played[SearchStage.VARIATIONS] or self.left[SearchStage.VARIATIONS]:
-            singles += f" (and {self._format_progress(SearchStage.VARIATIONS)} other timings)"
+            singles += f" (and {self.format_progress(SearchStage.VARIATIONS)} other timings)"
         if not self.played[SearchStage.PAIRS] and not self.left[SearchStage.PAIRS]:
             return singles
-        return f"{singles} and {self._format_progress(SearchStage.PAIRS)} pairs"
+        return f"{singles} and {self.format_progress(SearchStage.PAIRS)} pairs"
+
+    def describe_singles(self) -> str:
+        """Return a phrase such as ``all 6 single disturbances``."""
+        count, is_cut_short = len(self.singles), self.left[SearchStage.SINGLES]
+        if not self.played[SearchStage.SINGLES]:
+            return "none was completed within the limit" if is_cut_short else "none could be played"
+        if is_cut_short:
+            return f"{self.format_progress(SearchStage.SINGLES, count)} single disturbances"
+        if not count:
+            return "the undisturbed run; no disturbance is possible"
+        return f"all {count:,} single disturbances" if count > 1 else "the one disturbance"
 
     def describe_progress(self) -> str:
         """Return a phrase such as ``singles 12 of 12, pairs 40 of about 900``, in timelines."""
@@ -119,9 +125,10 @@ class TimelineCoverage:
         begun = (
             (stage, title) for stage, title in titles if self.played[stage] or self.left[stage]
         )
-        return ", ".join(f"{title} {self._format_progress(stage)}" for stage, title in begun)
+        return ", ".join(f"{title} {self.format_progress(stage)}" for stage, title in begun)
 
-    def _format_progress(self, stage: SearchStage, played: int | None = None) -> str:
+    def format_progress(self, stage: SearchStage, played: int | None = None) -> str:
+        """Return a phrase such as ``40 of about 900``."""
         played = self.played[stage] if played is None else played
         total = played + self.left[stage]
         if stage in self.is_estimate:

@@ -150,6 +150,7 @@ class Execution(Generic[W]):
     - ``first_action``: the number of actions before the script, once that has begun.
     - ``running``: the name of the user's rule or invariant that a failure would belong to.
     - ``opening``: the actions to take before the first built-in rule.
+    - ``case_opening``: the key and header of its test case, if it has drawn them at its start.
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
@@ -176,6 +177,7 @@ class Execution(Generic[W]):
         self.first_action: int | None = None
         self.running, self.checks_model = "", False
         self.opening: tuple[Action, ...] = ()
+        self.case_opening: tuple[bytes, bytes | None] | None = None
         self.own_invariants = UserInvariantChecker(
             self.definitions.invariants, self.definitions.deadlines, self._model_time
         )

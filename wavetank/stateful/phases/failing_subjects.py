@@ -35,7 +35,8 @@ from wavetank.stateful.options.subjects import (
     subjects_of,
 )
 from wavetank.stateful.phases.context import CaseFailure, MachineTest
-from wavetank.stateful.phases.timelines import has_timelines, new_timeline_search, play_search
+from wavetank.stateful.phases.search_order import SearchOrder
+from wavetank.stateful.phases.timelines import has_timelines, play_search
 from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.traces.machine_traces import add_section
 
@@ -69,29 +70,24 @@ class _Survey:
     def __init__(self, test: MachineTest, machine: Any, reported: tuple[str, str]) -> None:
         self._test, self._machine = test, machine
         self.failures = {reported: ["in the run of this report"]}
-        self._has_searched_all = False
         self._played: dict[Assumptions, TimelineCoverage] = {}
         self._cut_short: Counter[str] = Counter()
 
     def play(self, wanted: settings) -> None:
-        """Play the timelines under all assumptions, except a search that has already passed."""
-        passed = totals_of(self._test.machine, self._test.setup()).timelines
-        for assumptions in _usable_assumptions(self._test):
-            if self._is_complete():
-                return
-            if assumptions == LUCKIEST and passed is not None:
-                self._played[assumptions] = passed
-                continue
-            search = new_timeline_search(self._machine, wanted, assumptions)
-            while (outcome := play_search(self._machine, search, False)).failing_timeline:
+        """Play the timelines under all assumptions, until every subject has failed."""
+        order = SearchOrder(self._machine, wanted)
+        for search in order:
+            while (
+                not self._is_complete()
+                and (outcome := play_search(self._machine, search, False)).failing_timeline
+            ):
                 if outcome.failure is None:
                     self._cut_short[f"an error: {outcome.bad_input}"] += 1
                 else:
-                    self._set_aside(outcome.failure, assumptions)
-                if self._is_complete():
-                    return
-            self._played[assumptions] = search.coverage()
-        self._has_searched_all = True
+                    self._set_aside(outcome.failure, search.timeline.assumptions)
+            if self._is_complete():
+                return
+        self._played = order.coverage()
 
     def _is_complete(self) -> bool:
         """Return whether every subject of every claim has failed."""
@@ -137,7 +133,7 @@ class _Survey:
             yield from selection.describe_unchecked(is_verbose=True)
         for reason, times in self._cut_short.items():
             yield f"{format_count(times, 'timeline')} ended early, at {reason}"
-        if self._has_searched_all:
+        if self._played:
             yield from self._describe_search()
         elif not self._is_complete():
             yield "the search was interrupted, so the others are undecided"

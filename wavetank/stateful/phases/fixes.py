@@ -17,7 +17,6 @@ from wavetank.core.support.fix_limit import fix_seconds_given
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.plurals import format_count
-from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.timelines.playback import play_timeline
 from wavetank.search.timelines.target import is_user_invariant
 from wavetank.search.timelines.timeline import Timeline
@@ -28,10 +27,10 @@ from wavetank.stateful.fixes.trials import Refutation
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.phases.context import CaseFailure, MachineTest, case_conditions, running
+from wavetank.stateful.phases.search_order import SearchOrder
 from wavetank.stateful.phases.timelines import (
     TimelineOutcome,
     has_timelines,
-    new_timeline_search,
     play_on_new_instance,
     play_search,
 )
@@ -159,17 +158,11 @@ class _MachineTrials:
         return None
 
     def _play_single_disturbances(self, machine: ModelMachine[Any]) -> Refutation | None:
-        """Play them under the other assumptions, which the whole test reaches only after pairs."""
+        """Play them under all assumptions."""
         setup = machine._wavetank.setup
         if not has_timelines(machine) or not has_claims_to_vary(type(machine), setup):
             return None
-        assert setup.assumptions is not None
-        for assumptions in setup.assumptions.alternatives() or [LUCKIEST]:
-            try:
-                self._test.setup_under(assumptions)
-            except NotConverged:
-                continue
-            search = new_timeline_search(machine, self._wanted, assumptions, only_singles=True)
+        for search in SearchOrder(machine, self._wanted).singles():
             outcome = play_search(machine, search, is_counted=False)
             if outcome.bad_input is not None:
                 raise BadInput(str(outcome.bad_input))

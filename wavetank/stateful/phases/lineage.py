@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -10,13 +11,16 @@ from hypothesis import settings
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.convergence import NotConverged
 from wavetank.invariants.plurals import format_count
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.lineage.search import MIN_DISTURBANCES, LineageSearch
 from wavetank.search.timelines.search import SearchStage
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import HealFaults, RuleChoice, Timeline
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.phases import timelines
+from wavetank.stateful.phases.thresholds import with_fewest_assumptions
 from wavetank.stateful.phases.timelines import TimelineOutcome, play_on_new_instance
 from wavetank.stateful.statistics import MachineTotals, totals_of
 
@@ -33,25 +37,40 @@ def search_deeper(machine: Any, wanted: settings) -> TimelineOutcome:
     if not has_claims_to_vary(type(machine), setup):
         return TimelineOutcome()
     totals = totals_of(type(machine), setup)
-    totals.lineage = ()
+    totals.lineage = totals.margins = ()
     steps = timelines.STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count
     if size >= MIN_DISTURBANCES:
         limit = steps if size > MIN_DISTURBANCES else min(BRIEF_SHARE * totals.steps, steps)
-        search = LineageSearch(limit, size)
-        if (outcome := first_failure(machine, search, is_counted=True)).failing_timeline:
-            return outcome
-        if search.sets:
-            totals.lineage = (f"beyond pairs: {_describe(search)}",)
+        slow = [each for each in setup.assumptions.timings()[:1] if _starts(machine, each)]
+        searches = [LineageSearch(limit, size, each) for each in (LUCKIEST, *slow)]
+        for search in searches:
+            if (outcome := first_failure(machine, search, is_counted=True)).failing_timeline:
+                return with_fewest_assumptions(machine, outcome)
+        _add_to_summary(totals, searches)
     if machine._wavetank_test.wants_margins:
         return _search_margin(machine, LineageSearch(steps, size + MARGIN_DISTURBANCES), totals)
     return TimelineOutcome()
+
+
+def _starts(machine: Any, assumptions: Assumptions) -> bool:
+    with suppress(NotConverged):
+        return bool(machine._wavetank_test.setup_under(assumptions))
+    return False
+
+
+def _add_to_summary(totals: MachineTotals, searches: list[LineageSearch]) -> None:
+    titles = zip(("beyond pairs", "beyond pairs, with slow start-up"), searches, strict=False)
+    totals.lineage = tuple(f"{title}: {_describe(each)}" for title, each in titles if each.sets)
+    if totals.scope is not None and (sets := sum(each.sets for each in searches)):
+        largest = format_count(max(each.largest for each in searches), "disturbance")
+        totals.scope.sampled.append(f"{format_count(sets, 'set')} of up to {largest}")
 
 
 def _search_margin(machine: Any, search: LineageSearch, totals: MachineTotals) -> TimelineOutcome:
     """Report a failing set that is too large to fail the test. Return one that is not."""
     if (outcome := first_failure(machine, search, is_counted=False)).failing_timeline is None:
         if search.sets:
-            totals.lineage += (f"margin: no failing set was found in {_describe(search)}",)
+            totals.margins += (f"no failing set was found in {_describe(search)}",)
         return outcome
     if outcome.failure is None:
         return outcome
@@ -63,8 +82,8 @@ def _search_margin(machine: Any, search: LineageSearch, totals: MachineTotals) -
             outcome, timeline, chosen = found, search.timeline, fewer
     if len(timeline.disturbances) <= machine.max_disturbances:
         return outcome
-    totals.lineage += (
-        f"margin: {_describe_survived(totals)}the smallest failing set that was found has "
+    totals.margins += (
+        f"{_describe_survived(totals)}the smallest failing set that was found has "
         f"{len(timeline.disturbances)} disturbances: {_describe_set(timeline)}",
     )
     return TimelineOutcome()
@@ -84,7 +103,9 @@ def _outcome(
 ) -> TimelineOutcome:
     model = machine._wavetank.run.model
     try:
-        failure = play_on_new_instance(machine, search.known, play, is_counted)
+        failure = play_on_new_instance(
+            machine, search.known, play, is_counted, search.timeline.assumptions
+        )
     except (BadInput, InvalidDefinition) as error:
         return TimelineOutcome(search.timeline.to_json(model), bad_input=error)
     return TimelineOutcome(None if failure is None else search.timeline.to_json(model), failure)

@@ -31,10 +31,12 @@ MAX_TOLERATED_LAG = 60
 def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
     """Add the durations and the placement that a failure needs to its explanation."""
     space, shrunk, outcome = test.setup().assumptions, failure.shrunk, test.failed_timeline
-    if space is None or outcome is None or outcome.failure is not failure.found:
+    if space is None:
         return
     try:
-        add_section(shrunk.error, "Margin", failure_thresholds(failure.machine, outcome, wanted))
+        if outcome is not None and outcome.failure is failure.found:
+            lines = failure_thresholds(failure.machine, outcome, wanted)
+            add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
         assumptions = shrunk.start if isinstance(shrunk.start, Assumptions) else LUCKIEST
         add_section(shrunk.error, "Assumed", _assumed(space, assumptions, shrunk, test))
@@ -43,7 +45,7 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
 def _assumed(
     space: AssumptionSpace, assumptions: Assumptions, failure: MachineFailure, test: MachineTest
 ) -> Iterator[str]:
-    if assumptions.longest or _may_depend_on_probe_phase(failure.run):
+    if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
         yield f"{space.describe_durations(assumptions)}; the durations option changes these"
     if placement := space.placements.get(assumptions.placement):
         model, actions = failure.run.model, failure.run.actions
@@ -70,7 +72,7 @@ def add_pass_margins(test: MachineTest, wanted: settings) -> None:
     if totals.timelines is None or setup.assumptions is None:
         totals.margins = ("not measured, because no timelines were played",)
         return
-    totals.margins = (*test.availability.describe(), *_tolerated_lag(test, wanted))
+    totals.margins += (*test.availability.describe(), *_tolerated_lag(test, wanted))
 
 
 def _tolerated_lag(test: MachineTest, wanted: settings) -> Iterator[str]:

@@ -14,12 +14,14 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.variants.convergence import NotConverged
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
+from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.execution import build_violation_error
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import (
@@ -30,6 +32,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.phases.argument_shrinking import shrink_arguments
+from wavetank.stateful.phases.drawn_assumptions import plainest
 from wavetank.stateful.support.progress import show_progress
 
 if TYPE_CHECKING:
@@ -74,7 +77,10 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     def repeat(script: MachineScript) -> MachineFailure | None:
         session.known.executed += 1
         show_progress(lambda: f"trying {len(script.entries):,} steps")
-        again = rerun_script(machine, script, session)
+        try:
+            again = rerun_script(machine, script, session)
+        except NotConverged:
+            return None
         return again if again is not None and again.is_like(found) else None
 
     def attempt(
@@ -87,7 +93,7 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
         limit = session.known.executed + MAX_SHRINK_STEPS
         return lambda: session.known.executed < limit
 
-    best = found
+    best = found = _with_plainest_draws(machine, found, repeat)
     entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
     if (entries := entries or attempt(found.script.entries)) is not None:
         entries = shrink_entries(entries, attempt, steps_left())
@@ -100,6 +106,19 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
     return best
+
+
+def _with_plainest_draws(
+    machine: ModelMachine[Any],
+    found: MachineFailure,
+    repeat: Callable[[MachineScript], MachineFailure | None],
+) -> MachineFailure:
+    """Return the failure of a random run with the plainest durations and placement that it has."""
+    drawn = machine._wavetank.start
+    if not isinstance(drawn, Assumptions) or found.start != drawn:
+        return found
+    start = plainest(drawn, lambda each: repeat(evolve(found.script, start=each)) is not None)
+    return (start != drawn and rerun_script(machine, evolve(found.script, start=start))) or found
 
 
 def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInvocation]:

@@ -7,7 +7,7 @@ without the search.
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hypothesis import reject
 from hypothesis import strategies as st
@@ -20,7 +20,14 @@ from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import TimelineOutcome, play_on_new_instance
 from wavetank.stateful.support.overhead import exclude_from_deadline
-from wavetank.stateful.support.stored_draws import DrawFunction, read_text_draws, write_text_draws
+from wavetank.stateful.support.stored_draws import (
+    VARIED_HEADER,
+    DrawFunction,
+    read_header,
+    read_text_draws,
+    write_draws,
+    write_text_draws,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -29,17 +36,41 @@ FAILING_TIMELINE_ATTEMPTS = 3
 """Number of cases that are given a failing timeline, because Hypothesis may abandon one."""
 
 _KEY_BYTES = 8
-_ABANDON_CASE = object()
+_ABANDON_CASE, _VARY_CASE = object(), object()
+
+
+class CaseOpening(NamedTuple):
+    """The first draws of a case: a ``key`` that distinguishes it, and perhaps its ``header``."""
+
+    key: bytes
+    header: bytes | None = None
 
 
 def draw_case_key(draw: DrawFunction) -> bytes:
-    """Make a test case's first draw, which distinguishes it from the others."""
+    """Make a test case's first draw."""
     key: bytes = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
     return key
 
 
+def draw_case_opening(test: MachineTest, draw: DrawFunction) -> CaseOpening:
+    """Make the draws that say whether a case has drawn assumptions, before its cluster starts.
+
+    A new case has them once the timelines have passed. A stored one has them if its header says so,
+    which those of releases before 0.5.0 never do.
+    """
+    key, plans = draw_case_key(draw), test.timeline_plans
+    if key not in plans and test.is_stored_case():
+        plans[key] = None
+    elif key not in plans and test.timelines and not test.timelines.failing_timeline:
+        plans[key] = _VARY_CASE
+    if plans.get(key) is _VARY_CASE:
+        write_draws(draw, VARIED_HEADER)
+        return CaseOpening(key, VARIED_HEADER)
+    return CaseOpening(key, read_header(draw) if key in plans and plans[key] is None else None)
+
+
 def play_timeline_of_case(
-    machine: ModelMachine[Any], key: bytes, draw: DrawFunction
+    machine: ModelMachine[Any], key: bytes, draw: DrawFunction, header: bytes | None = None
 ) -> MachineFailure | None:
     """Write or read a case's timeline, and return its failure. Most cases have none.
 
@@ -55,7 +86,7 @@ def play_timeline_of_case(
     if (text := searched.failing_timeline) is not None:
         write_text_draws(draw, text)
     else:
-        text = read_text_draws(draw)
+        text = read_text_draws(draw, header)
     timeline = None if text is None else Timeline.from_json(machine._wavetank.run.model, text)
     if timeline is None:
         return None

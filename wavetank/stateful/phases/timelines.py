@@ -65,12 +65,10 @@ def has_timelines(machine: Any) -> bool:
 
 
 def search_timelines(machine: Any, wanted: settings) -> TimelineOutcome:
-    """Play timelines on instances like ``machine``, until one fails or the step limit ends."""
+    """Play the timelines under the luckiest assumptions, until one fails or their limit ends."""
     search = new_timeline_search(machine, wanted)
     if (outcome := play_search(machine, search)).failing_timeline is None:
-        totals = totals_of(type(machine), machine._wavetank.setup)
-        totals.timelines = search.coverage()
-        totals.unplayed = [name for name, count in totals.calls.items() if not count]
+        totals_of(type(machine), machine._wavetank.setup).end_timelines(search.coverage())
     return outcome
 
 

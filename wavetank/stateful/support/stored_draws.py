@@ -20,6 +20,9 @@ DrawFunction = Callable[[st.SearchStrategy[Any]], Any]
 _HEADER_TAG = b"scenario"
 """The start of the header, which Hypothesis will not generate by chance."""
 
+VARIED_HEADER = b"varied run"
+"""The header of a random run whose next draws are its assumptions. It is as long as a text's."""
+
 _LENGTH_BYTES = 2
 _CHUNK_BYTES = 64
 
@@ -43,23 +46,36 @@ def write_text_draws(draw: DrawFunction, text: str) -> None:
     data = zlib.compress(text.encode())
     header = _HEADER_TAG + len(data).to_bytes(_LENGTH_BYTES)
     chunks = (data[at : at + _CHUNK_BYTES] for at in range(0, len(data), _CHUNK_BYTES))
-    for value in map(int.from_bytes, (header, *chunks)):
+    write_draws(draw, header, *chunks)
+
+
+def write_draws(draw: DrawFunction, *parts: bytes) -> None:
+    """Make a draw with a fixed value for each part."""
+    for value in map(int.from_bytes, parts):
         draw(st.integers(value, value))
 
 
-def read_text_draws(draw: DrawFunction) -> str | None:
-    """Return the text of a test case that is being replayed, or None if it has none."""
+def read_header(draw: DrawFunction) -> bytes:
+    """Return the header of a test case that is being replayed, or arbitrary bytes."""
+    return _read(draw, len(_HEADER_TAG) + _LENGTH_BYTES)
 
-    def read(size: int) -> bytes:
-        value: int = draw(st.integers(0, 256**size - 1))
-        return value.to_bytes(size)
 
-    header = read(len(_HEADER_TAG) + _LENGTH_BYTES)
+def _read(draw: DrawFunction, size: int) -> bytes:
+    value: int = draw(st.integers(0, 256**size - 1))
+    return value.to_bytes(size)
+
+
+def read_text_draws(draw: DrawFunction, header: bytes | None = None) -> str | None:
+    """Return the text of a test case that is being replayed, or None if it has none.
+
+    ``header`` is the result of :func:`read_header`, if that has been called.
+    """
+    header = read_header(draw) if header is None else header
     if not header.startswith(_HEADER_TAG):
         return None
     length = int.from_bytes(header.removeprefix(_HEADER_TAG))
-    data = b"".join(read(min(_CHUNK_BYTES, length - at)) for at in range(0, length, _CHUNK_BYTES))
+    sizes = (min(_CHUNK_BYTES, length - at) for at in range(0, length, _CHUNK_BYTES))
     try:
-        return zlib.decompress(data).decode()
+        return zlib.decompress(b"".join(_read(draw, each) for each in sizes)).decode()
     except zlib.error:  # Hypothesis has mutated the choices
         return None

@@ -1,0 +1,100 @@
+"""Says what the timelines of a pass covered completely, sampled, and left out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TypeAlias
+
+from wavetank.invariants.plurals import format_count
+from wavetank.search.assumptions.assumptions import (
+    DURATIONS,
+    LUCKIEST,
+    PLACEMENT,
+    Assumptions,
+    AssumptionSpace,
+)
+from wavetank.search.assumptions.corners import has_few_corners
+from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+from wavetank.stateful.phases.search_order import SearchOrder
+from wavetank.stateful.search_scope import SearchScope
+
+_Coverages: TypeAlias = Mapping[Assumptions, TimelineCoverage]
+
+_LATER_STAGES = {SearchStage.VARIATIONS: "other timings", SearchStage.PAIRS: "pairs"}
+
+
+def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
+    """Return the short summary."""
+    scope, played = SearchScope(), order.coverage()
+    _add_singles(scope, space, order, played)
+    _add_later_stages(scope, played)
+    if any(each.least < each.most for _, _, each in space.variables()):
+        scope.assumed.append(space.describe_ranges())
+    else:
+        scope.assumed.append(space.describe_durations(LUCKIEST) or "durations as declared")
+    if DURATIONS not in space.vary:
+        scope.not_tried.append("other durations")
+    if PLACEMENT not in space.vary:
+        scope.not_tried.append("other placements")
+    elif space.worst.gaps:
+        scope.not_tried.append(f"some placements, because {' and '.join(space.worst.gaps)}")
+    for assumptions, reason in order.not_converged.items():
+        scope.not_tried.append(f"{_title(space, assumptions)}, because it {reason}")
+    return scope
+
+
+def _add_singles(
+    scope: SearchScope, space: AssumptionSpace, order: SearchOrder, played: _Coverages
+) -> None:
+    first = played[LUCKIEST]
+    if first.left[SearchStage.SINGLES] or not first.played[SearchStage.SINGLES]:
+        scope.sampled.append(first.describe_singles())
+        scope.is_cut_short = True
+        return
+    done = [key for key, each in played.items() if not each.left[SearchStage.SINGLES]]
+    corners = [each for each in (*order.main, *order.corners) if not each.placement]
+    conditions = []
+    if (count := sum(each in done for each in corners)) == len(corners) > 1:
+        which = "all" if has_few_corners(space) else "the main"
+        conditions.append(f"in {which} {count:,} corners of the durations")
+    elif len(corners) > 1:
+        conditions.append(f"in {count:,} of {len(corners):,} corners of the durations")
+    if count := sum(bool(each.placement) for each in done):
+        conditions.append(f"from {format_count(count, 'unlucky placement')}")
+    scope.complete.append(", ".join((first.describe_singles(), *conditions)))
+    if begun := len(played) - len(done):
+        others = format_count(begun, "other corner or placement", "other corners and placements")
+        scope.sampled.append(f"single disturbances in {others}")
+    if left := sum(each not in played and each not in order.not_converged for each in corners):
+        scope.not_tried.append(f"{format_count(left, 'corner')} of the durations")
+    scope.is_cut_short = bool(begun or left)
+
+
+def _add_later_stages(scope: SearchScope, played: _Coverages) -> None:
+    first, others = played[LUCKIEST], [each for key, each in played.items() if key != LUCKIEST]
+    where = " with the shortest durations and the usual placement" if others else ""
+    complete, sampled = [], []
+    for stage, title in _LATER_STAGES.items():
+        if first.left[stage]:
+            sampled.append(f"{first.format_progress(stage)} {title}")
+        elif first.played[stage]:
+            complete.append(f"all {first.played[stage]:,} {title}")
+    scope.complete += [" and ".join(complete) + where] if complete else []
+    scope.sampled += [" and ".join(sampled) + where] if sampled else []
+    scope.is_cut_short |= bool(sampled)
+    counts = {title: sum(e.played[stage] for e in others) for stage, title in _LATER_STAGES.items()}
+    if some := [f"{count:,} {title}" for title, count in counts.items() if count]:
+        scope.sampled.append(f"{' and '.join(some)} with slow containers or unlucky placements")
+
+
+def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
+    """Yield the lines of ``-v``: what was played under each of the other assumptions."""
+    for assumptions, coverage in order.coverage().items():
+        if assumptions != LUCKIEST:
+            is_corner = assumptions in order.corners
+            played = coverage.describe_singles() if is_corner else coverage.describe()
+            yield f"{_title(space, assumptions)}: {played}"
+
+
+def _title(space: AssumptionSpace, assumptions: Assumptions) -> str:
+    return assumptions.placement or f"with {space.describe_durations(assumptions)}"
