@@ -77,3 +77,15 @@ def test_a_livelock_under_a_lasting_fault_takes_few_steps_for_each_tick():
         schedule.note(before, action, run.state)
     assert run.state.clock == start + 60
     assert 100 < len(run.actions) < 1000
+
+
+def test_play_out_does_not_skip_the_timers_of_an_earlier_change():
+    config = Restrictions(True, FAULTS).apply(KUBE, KubeConfig())
+    run = Run(KUBE, config, Checker.of(KUBE, ()))
+    schedule = FairSchedule(KUBE, lambda: run.state)
+    for action in chain([CrashNode("n1")], schedule.run_for(1), schedule.play_out()):
+        before = run.state
+        run.step(action)
+        schedule.note(before, action, run.state)
+    assert run.state.get("Node", "n1").status.ready == "Unknown"
+    assert all(pod.metadata.deletion_timestamp for pod in run.state.pods_on_node("n1"))

@@ -309,10 +309,9 @@ class FairSchedule:
             waits, clock = self._timer_delays(), self._plane.clock
             if self._plane.node_operations != operations:  # an upgrade plays out to its end
                 began, operations = clock, self._plane.node_operations
-            if clock == self._changed_at:
-                last_due = clock + max(
-                    (QUIESCENCE_SECONDS, *waits, *seconds_until_timers(self._plane))
-                )
+            if clock == self._changed_at or not ticks:  # the last change may precede this call
+                quiet_in = self._changed_at + QUIESCENCE_SECONDS - clock
+                last_due = clock + max((quiet_in, *waits, *seconds_until_timers(self._plane)))
             is_past_deadlines = clock >= max(last_due, waits_until())
             is_quiet = not waits or (
                 is_past_deadlines and not is_leader_election_enabled(self._plane)
