@@ -224,6 +224,16 @@ def test_unused_classes_change_no_finding_of_check(objects, tmp_path, capsys):
     assert "pods-never-ready" not in dict(findings).values()
 
 
+@pytest.mark.slow
+def test_an_upgrade_that_adds_storage_passes_and_states_its_assumption(tmp_path, capsys):
+    (old := tmp_path / "old.yaml").write_text(as_text([workload(strategy={"type": "Recreate"})]))
+    (new := tmp_path / "new.yaml").write_text(as_text([claim(), web_with_claim()]))
+    options = ["--no-save", "--no-timelines", "--jobs", "1"]
+    assert main(["check", str(new), "--from", str(old), *options]) == 0
+    printed = " ".join(capsys.readouterr().out.split())
+    assert "simulated storage: not in the manifests, and assumed: the default Storage" in printed
+
+
 def test_a_run_without_claims_or_garbage_has_no_processes_for_them(start):
     cluster = start(workload())
     cluster.kubectl.set_image("web", "web:2")

@@ -200,6 +200,13 @@ def test_claims_of_a_dump_are_bound_again(tank_simulation, save):
         assert [each.spec.node_name for each in cluster.state.serving_pods("db")] == ["b"]
 
 
+def test_claims_that_a_dump_without_storage_lacks_are_assumed(tank_simulation, save):
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]
+    cluster = tank_simulation(save(*NODES, pod("db-0", "b", "StatefulSet", volumes=volumes)))
+    assert [each.spec.node_name for each in cluster.state.serving_pods("db")] == ["b"]
+    assert "assumed: PersistentVolumeClaim default/data-db-0" in notes(cluster)
+
+
 def test_output_of_cluster_info_dump_is_read_with_its_logs(tmp_path):
     lists = {"NodeList": NODES, "ServiceList": None, "PodList": DNS_PODS}
     texts = [json.dumps({"apiVersion": "v1", "kind": k, "items": v}) for k, v in lists.items()]

@@ -8,6 +8,7 @@ from typing import Any
 
 from wavetank.checks.runner import CheckResult
 from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.custom_pods import find_pod_field
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.manifests.unread import UnreadInput, UnreadReason
@@ -47,9 +48,14 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
 
 
 def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]:
-    """Unless the check has failed, yield a label and a list of ignored fields and unread hooks."""
-    found = () if checked.problems else _unmodelled(checked)
-    return describe_unmodelled(found, "wait long enough if nothing else sleeps")
+    """Unless the check has failed, yield its ignored fields, unread hooks and assumed storage.
+
+    Each is a label and a text.
+    """
+    if checked.problems:
+        return
+    yield from describe_unmodelled(_unmodelled(checked), "wait long enough if nothing else sleeps")
+    yield from (("simulated storage", note) for note in describe_assumed_storage(checked.config))
 
 
 def _unmodelled(checked: CheckResult) -> list[Unmodelled]:
