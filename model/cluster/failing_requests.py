@@ -36,6 +36,7 @@ from wavetank.model.cluster.request_targets import (
     resolve_needs,
     resolve_target,
 )
+from wavetank.model.controllers.topology_hints import has_automatic_hints
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.durations import workload_keys
@@ -109,7 +110,23 @@ class _Search:
                     break
             else:
                 failures += found
+        if self._allow_partial and failures and (None, []) in results.values():
+            why = self._why_retries_fail(path)
+            failures = [evolve(e, message=e.message + why) if e.pod else e for e in failures]
         return list(dict.fromkeys(failures))
+
+    def _why_retries_fail(self, path: RequestPath) -> str:
+        """Return a clause for a client that cannot reach a backend which answers others."""
+        if (service := self._plane.object(Service, path.service)) is None:
+            return ""
+        settings = {
+            "sessionAffinity": path.retries == SAME_BACKEND,
+            "internalTrafficPolicy": service.spec.rest.get("internalTrafficPolicy") == "Local",
+            "topology-mode": has_automatic_hints(service),
+            "trafficDistribution": service.spec.rest.get("trafficDistribution"),
+        }
+        setting = next(filter(settings.get, settings), "the node's outdated rules")
+        return f"; because of {setting}, retries do not reach a pod that answers"
 
     def _deliver(
         self, path: RequestPath, backend: Backend

@@ -286,6 +286,9 @@ class Router:
         else:
             backends = route_backends(view, IngressRoute("", "/", "", key, wanted, key_of(proxy)))
             choices = (Choice(backends),)
+            if any(map(is_serving_terminating, _endpoints(view, service, port).values())):
+                message = "no ready endpoints; unlike kube-proxy, it does not use terminating ones"
+                choices = (Choice(backends, message=message),)
             yield RequestPath(name, key, choices, port.port, port.protocol, INGRESS_PROXY)
 
     def _chains(

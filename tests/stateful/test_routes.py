@@ -88,6 +88,7 @@ def test_retries_stay_with_the_backends_of_the_clients_node(start, documents, st
     cluster.inject("crash_node", node_of(cluster))
     failures = cluster.state.failing_requests("web", allow_partial=True)
     assert len({node for each in failures for node in each.nodes}) == stranded
+    assert all("retries do not reach a pod that answers" in e.message for e in failures if e.pod)
 
 
 def hints(cluster):
