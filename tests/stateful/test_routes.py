@@ -129,8 +129,9 @@ def test_automatic_hints_follow_the_nodes(start):
 @pytest.mark.parametrize(
     ("service", "is_kept"),
     [
+        ({}, False),
         ({"trafficDistribution": "PreferSameZone"}, False),
-        ({"trafficDistribution": "PreferSameZone", "publishNotReadyAddresses": True}, True),
+        ({"publishNotReadyAddresses": True}, True),
     ],
 )
 def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, service, is_kept):
