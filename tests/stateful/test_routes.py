@@ -135,11 +135,11 @@ def test_automatic_hints_follow_the_nodes(start):
     ],
 )
 def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, service, is_kept):
-    cluster = start(app(**service))
+    cluster = start([*app(**service), *app("cart", replicas=1)], check_model=True)
 
     def has_endpoint():
         slices = cluster.state.objects("EndpointSlice")
-        return any(e.node_name == node for each in slices for e in each.endpoints)
+        return any(e.node_name == node and "web" in e.pod for s in slices for e in s.endpoints)
 
     cluster.kubectl.delete_node(node := node_of(cluster), drain_timeout=0)
     cluster.run_for(1)

@@ -19,7 +19,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
-from wavetank.invariants.kube.oracle.endpoints import backend_pods
+from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service_key
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, ZONE_LABEL
@@ -238,7 +238,11 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
         if event.type == "MODIFIED" and event.old.metadata.labels.get(ZONE_LABEL) == zone:
             return set()
         pods = [each for each in cached("Pod") if each.spec.node_name == meta.name]
-        return {key_of(each) for each in cached("Service") if backend_pods(each, pods)}
+        keys = {key_of(each) for each in cached("Service") if backend_pods(each, pods)}
+        # The first deletion of a Node may start this informer, and earlier slices have no zones.
+        slices = cached("EndpointSlice") if event.type == "DELETED" else ()
+        unzoned = (each for each in slices if any("zone" not in e.rest for e in each.endpoints))
+        return keys | set(filter(None, map(managing_service_key, unzoned)))
     return None
 
 
