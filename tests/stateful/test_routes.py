@@ -7,6 +7,7 @@ import pytest
 from tests.stateful.traffic_apps import app, http_route, ingress, write
 from wavetank.model.services.ingress import SERVICE_UPSTREAM_ANNOTATION
 from wavetank.model.services.topology_routing import hint_names
+from wavetank.stateful import NetworkMachine
 
 MODE, OLD_MODE = (f"service.kubernetes.io/topology-{each}" for each in ("mode", "aware-hints"))
 
@@ -147,3 +148,12 @@ def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, serv
     cluster.kubectl.scale("web", 3)
     cluster.run_for(1)
     assert has_endpoint() is is_kept
+
+
+def test_a_zone_without_pods_borrows_an_endpoint(start):
+    documents = [*spread(4, {MODE: "Auto"}), *nodes(*"aaab")]
+    cluster = start(documents, durations={"endpoints": 1}, machine=NetworkMachine, check_model=True)
+    cluster.kubectl.scale("web", 3)
+    cluster.kubectl.drain("n4")
+    cluster.run_for(10)
+    assert hints(cluster) == {"a": 2, "b": 1}

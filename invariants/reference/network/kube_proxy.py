@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 
 from attrs import frozen
+from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.network.kube_proxy import (
@@ -36,11 +37,12 @@ def _hinted_backend_sets(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str, is_local: bool
 ) -> Iterator[Backends]:
     """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
+    endpoints: list[Any] = [each.rest for one in slices for each in one.endpoints]
     zones = {
-        each.rest.get("zone")
-        for endpoint_slice in slices
-        for each in endpoint_slice.endpoints
-        if each.rest
+        zone
+        for each in endpoints
+        for hint in (each.get("hints") or {}).get("forZones") or ({},)
+        for zone in (each.get("zone"), hint.get("name"))
     }
     for zone in filter(None, zones) if not is_local else ():
         yield expected_backends(
