@@ -150,10 +150,11 @@ def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, serv
     assert has_endpoint() is is_kept
 
 
+@pytest.mark.slow
 def test_a_zone_without_pods_borrows_an_endpoint(start):
-    documents = [*spread(4, {MODE: "Auto"}), *nodes(*"aaab")]
+    deployment, service = app(replicas=3)
+    documents = [deployment, annotated(service, {MODE: "Auto"}), *nodes(*"aaab")]
     cluster = start(documents, durations={"endpoints": 1}, machine=NetworkMachine, check_model=True)
-    cluster.kubectl.scale("web", 3)
     cluster.kubectl.drain("n4")
     cluster.run_for(10)
     assert hints(cluster) == {"a": 2, "b": 1}

@@ -29,6 +29,7 @@ from wavetank.model.apiserver.admission.quota_usage import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
+from wavetank.model.controllers.topology_hints import has_automatic_hints
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.search.reduction.contention import HOSTNAME_LABEL, Room
@@ -109,7 +110,10 @@ def representative_nodes(room: Room, kept: Collection[Unit]) -> set[str]:
     scheduler prefers them.
     """
     workloads = sorted((each for each in kept if each.pods), key=lambda each: each.name)
-    if len(room.nodes) <= MAX_UNSLICED_NODES or any(map(has_volumes, workloads)):
+    # Automatic topology hints depend on the CPU of every node.
+    services = (each for unit in kept for each in unit.versions if each.kind == "Service")
+    needs_all = any(map(has_volumes, workloads)) or any(map(has_automatic_hints, services))
+    if len(room.nodes) <= MAX_UNSLICED_NODES or needs_all:
         return {each.metadata.name for each in room.nodes}
     names = {pod.spec.node_name for unit in workloads for pod in unit.stored_pods} - {""}
     eligible = [{each.metadata.name for each in room.eligible_nodes(unit)} for unit in workloads]
