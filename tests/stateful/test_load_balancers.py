@@ -63,6 +63,7 @@ def test_with_the_cluster_policy_a_node_needs_no_pod(start):
 @pytest.mark.parametrize(
     ("service", "failing"), [({"type": "LoadBalancer"}, {1, 2}), (LOCAL, set())]
 )
+@pytest.mark.filterwarnings("ignore:.*had no pods to disturb")
 def test_a_crashed_node_gets_requests_until_its_checks_fail(start, service, failing):
     cluster = start(balanced(5, replicas=1, **service), load_balancer=3)
     cluster.inject("crash_node", next(n for n in cluster.state.nodes if n != node_of(cluster)))
