@@ -10,7 +10,7 @@ from inspect import unwrap
 from types import FrameType
 from typing import Any
 
-from wavetank.core.traces.objects_read import Query
+from wavetank.core.traces.objects_read import REQUEST_QUERY, Query
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -58,7 +58,7 @@ class ClosingServerWatch:
         claim = claim if isinstance(claim, RequestClaim) else None
         is_internal = claim is None and caller.f_globals.get("__name__", "").startswith("wavetank.")
         is_own = plane.config is control_plane_of(self._machine._wavetank.run.state).config
-        if self._has_warned or is_internal or not is_own:
+        if self._has_warned or is_internal or not is_own or query.name != REQUEST_QUERY:
             return
         key = repr((claim, query.args, query.options))
         since, differing = self._outages.pop(key, (plane.clock, None))
