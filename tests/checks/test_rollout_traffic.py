@@ -39,6 +39,28 @@ spec:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [
+        ('["sleep 10"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep 10 &"]', "add a preStop sleep"),
+        ('[sh, -c, "sleep $SHORT"]', "lengthen the preStop sleep"),
+        ('[sh, -c, "sleep $LONG"]', None),
+    ],
+)
+def test_a_hook_is_read_with_its_config_map(tmp_path, command, advice):
+    hook = f"lifecycle: {{preStop: {{exec: {{command: {command}}}}}}}"
+    fields = f"{hook}\n          envFrom: [{{configMapRef: {{name: c}}}}]\n          image:"
+    data = '{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {SHORT: "1", LONG: "9"}}'
+    (path := tmp_path / "shop.yaml").write_text(
+        SERVED.format(name="web").replace("image:", fields) + data
+    )
+    manifests = read_manifests([str(path)])
+    causes = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    assert [advice in each.suggestion for each in causes] == [True] * bool(advice)
+
+
+@pytest.mark.slow
 def test_pods_that_stop_immediately_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
@@ -112,7 +134,7 @@ def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, i
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (35, 30, True), (35, 60, False)]
+    ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (30, 30, True), (35, 60, False)]
 )
 def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_found):
     documents = app(sleep=sleep, type="LoadBalancer", externalTrafficPolicy="Local")

@@ -13,6 +13,8 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.placeholders import is_placeholder
+from wavetank.manifests.inventory.unmodelled import find_unmodelled
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
@@ -29,6 +31,7 @@ from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
 from wavetank.model.cluster.kubectl import (
     DELETE_EMPTYDIR_DATA,
+    DRAIN_FLAGS,
     FORCE,
     parse_workload_name,
     pods_refused_by_drain,
@@ -48,6 +51,7 @@ from wavetank.model.cluster.users import (
     DeleteObject,
     DeletePod,
     Drain,
+    DrainOnce,
     RollOut,
     Scale,
     Uncordon,
@@ -60,7 +64,7 @@ from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
-from wavetank.stateful.execution.budgets import allow_extra_operation, replayed_from_start
+from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
@@ -70,6 +74,7 @@ from wavetank.stateful.node_operations import (
     checked_quantity,
     checked_timeout,
     label_changes,
+    may_fail_to_evict,
     wait_for_operations,
 )
 
@@ -113,7 +118,10 @@ class Kubectl:
         self._execution.needs_whole_cluster("calls kubectl.apply")
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
-        results = list(map(self._apply, manifests))
+        results = [self._apply(each, manifests) for each in manifests]
+        self._note_unmodelled(
+            m.obj for m, r in zip(manifests, results, strict=True) if r is not None
+        )
         return None not in results and any(results)
 
     def scale(
@@ -204,7 +212,9 @@ class Kubectl:
             edit = ObjectPatch(
                 kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
             )
-        return self._patch(edit)
+        has_changed = self._patch(edit)
+        self._note_unmodelled(filter(None, [self._plane.stored_object(kind, key)]))
+        return has_changed
 
     def delete(
         self, obj: str | KubeObject, *, force: bool = False, namespace: str | None = None
@@ -236,9 +246,10 @@ class Kubectl:
             self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
         name = self._node(node)
         flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
-        pods = (each for each in self._plane.objects("Pod") if each.spec.node_name == name)
-        is_refused = bool(pods_refused_by_drain(pods, flags))
-        return self._perform(Drain(name, flags)) and not is_refused
+        pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
+        if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
+            return self._perform(Drain(name))
+        return self._perform(DrainOnce(name, flags)) and not pods_refused_by_drain(pods, flags)
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
@@ -358,6 +369,10 @@ class Kubectl:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
 
+    def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
+        found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
+        self._execution.kubectl_calls.unmodelled |= found
+
     def _note_nodes(self) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_nodes()
@@ -392,10 +407,12 @@ class Kubectl:
             warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=4)
         return None
 
-    def _apply(self, manifest: AppliedManifest) -> bool | None:
+    def _apply(self, manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]) -> bool | None:
         obj, plane = manifest.obj, self._plane
+        if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
+            self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
         if not isinstance(obj, Node):
-            return self._take(*grant_apply(self._execution, manifest))
+            return self._take(*grant_apply(self._execution, manifest, batch))
         if (machine := plane.machines.get(obj.metadata.name)) is None:
             like = plane.machines[plane.nodes[0]].node if plane.nodes else obj
             return self._join(as_registered(obj, like))
@@ -423,7 +440,7 @@ class Kubectl:
         def grant() -> Run[Any]:
             granted = allow_extra_operation(execution.run, PatchObject.kind(), patches=patches)
             is_watched = edit in known or not needs_more_informers(edit)
-            return granted if is_watched else replayed_from_start(granted)
+            return with_parts_for_edits(granted, is_new=not is_watched)
 
         action = PatchObject(patches.index(edit), edit.name, edit.summary())
         return bool(self._take(execution.with_raised_limit(edit, grant), action))

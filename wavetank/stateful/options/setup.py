@@ -34,7 +34,10 @@ from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster, resolve_quorums
+from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
@@ -95,6 +98,7 @@ class MachineSetup:
       what chooses among the possible disturbances.
     - ``selected``: the invariants that the options select, whether ``start`` checks them or not.
     - ``defers_built_ins``: whether ``start`` checks the user's alone, in a test of an application.
+    - ``unmodelled``: the ignored fields and unread hooks of the initial objects.
     """
 
     start: Run[Any]
@@ -113,14 +117,18 @@ class MachineSetup:
     select: Callable[[list[Action]], list[Action]] | None = None
     selected: SelectedInvariants | None = None
     defers_built_ins: bool = False
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
 
-def load_machine_setup(machine: Any) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+def load_machine_setup(machine: Any, *, default_cluster: bool = True) -> MachineSetup:
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
+
+    ``default_cluster`` is false only to replay a trace that was saved without that field.
+    """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine)
+        return _build_machine_setup(machine, default_cluster)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -132,7 +140,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any) -> MachineSetup:
+def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
     load_extensions()
     doubts = (*check_class(machine), *describe_shadowed(machine))
     own = definitions_of(machine)
@@ -144,8 +152,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         raise BadInput(f"defect {defect.id} is in the {defect.model} model, not in {model.name}")
     config = machine.config
     if config is None:
-        is_prepared = defect is not None and defect.model == model.name and defect.config
-        config = defect.config if defect and is_prepared else model.config()
+        has_config = defect is not None and defect.model == model.name and defect.config
+        config = defect.config if defect and has_config else model.config()
     if not isinstance(config, model.config):
         raise BadInput(f"config: expected a {model.config.__name__}, found {config!r:.60}")
     has_cluster = cluster_config(config) is not None
@@ -164,6 +172,11 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
     if cluster is not None and quorums:
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
+    # A defect and a generated cluster come with the components that they are about.
+    is_prepared = defect is not None and config is defect.config
+    if default_cluster and cluster and not is_prepared and not generates_clusters(machine):
+        config = with_cluster_config(config, **default_cluster_fields(cluster))
+        notes += tuple(describe_assumed_storage(cluster_config(config) or cluster))
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,
@@ -186,6 +199,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
     generates = restrictions if generates_clusters(machine) else None
+    fixed = None if generates else cluster
+    objects = (*fixed.objects, *fixed.edits, *(fixed.running or ())) if fixed else ()
     has_claims = own.invariants or own.has_teardown or machine.refine
     claims = user_invariant_checker(
         start.checker, bool(has_claims), checks_the_model=defect is not None
@@ -200,6 +215,7 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         claims=start.checker if defers else claims,
         selected=selected,
         defers_built_ins=defers,
+        unmodelled=find_unmodelled(objects, objects),
     )
 
 
