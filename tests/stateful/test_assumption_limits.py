@@ -76,9 +76,7 @@ def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
     assert counterexample(released(app(web()), **options)).machine.assumptions
     summary = run_test(released(app(web(PROBE)), **options))
-    assert (
-        "shutdown 0 to 30 s, except that a Behaviour decides for the first image of web" in summary
-    )
+    assert "probe phase early and late, except that a Behaviour decides for the first" in summary
 
 
 def test_a_quorum_does_not_go_with_a_behaviour(tank_simulation, app):
@@ -90,7 +88,7 @@ def test_a_quorum_does_not_go_with_a_behaviour(tank_simulation, app):
 
 def test_a_deployment_and_a_cron_job_may_share_a_name(app):
     config = load_manifest_model([app(deployment("report"), cron_job()).manifests]).config
-    assert duration_ranges(config, {}).varying() == ("startup", "shutdown", "run")
+    assert duration_ranges(config, {}).varying() == ("startup", "shutdown", "run", "creation")
 
 
 def test_a_declared_range_is_varied_for_workloads_that_rules_create(app):

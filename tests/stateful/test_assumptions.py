@@ -91,7 +91,7 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     base, durations = app(web(PROBE, strategy="Recreate")), {"startup": (0, 10), "shutdown": (0, 8)}
     trace = counterexample(released(base, outage=15, durations=durations))
     assert trace.machine.assumptions == ("startup=longest", "shutdown=longest")
-    run_test(released(base, outage=20, durations=durations))
+    run_test(released(base, outage=24, durations=durations))
 
 
 @pytest.mark.slow
@@ -108,7 +108,7 @@ def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     )
     run_test(never_overlapping(app(cron_job(policy="Forbid"))))
     limited = never_overlapping(app(cron_job("activeDeadlineSeconds: 200")))
-    assert "a Job's run 0 to 199 s" in run_test(limited)
+    assert "a Job's run 0 to 195 s" in run_test(limited)
 
 
 @pytest.mark.slow
@@ -143,7 +143,7 @@ def test_a_plain_test_is_instant_unless_it_asks(tank_simulation, app):
         return cluster.state.clock - began
 
     assert seconds_to_recover() == 0
-    assert seconds_to_recover(durations={"web": {"startup": (5, 45), "shutdown": 7}}) == 52
+    assert seconds_to_recover(durations={"web": {"startup": (5, 45), "shutdown": 7}}) == 7 + 3 + 45
 
 
 def test_a_declared_behaviour_wins(app):

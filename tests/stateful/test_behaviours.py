@@ -89,7 +89,7 @@ def test_slow_responses_fail_only_the_probes_that_follow(tank_simulation, app):
     assert not cluster.kubectl.set_behaviour("web:v1", answers_in=2)
     cluster.run_for(20)
     assert cluster.state.serving_pods("web")
-    cluster.run_for(10)
+    cluster.run_for(11)  # the third probe takes a second to time out
     assert not cluster.state.serving_pods("web")
     assert cluster.kubectl.upgrade_nodes(boot_seconds=0)
     cluster.run_for(20)

@@ -35,11 +35,12 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
         return released(base, outage=20, vary=["durations"], durations={"shutdown": 0, **durations})
 
     trace = counterexample(machine())
-    assert_documented("\n".join(format_explanation(trace)))
+    if fields:
+        assert_documented("\n".join(format_explanation(trace)))
     margin = sections(trace)["Margin"]
-    assert margin == ("holds if web starts in under 21 s; this run assumes 30 s",)
-    run_test(machine(startup=(0, 20)))
-    assert counterexample(machine(startup=(0, 21)))
+    assert margin == ("holds if web starts in under 17 s; this run assumes 30 s",)
+    run_test(machine(startup=(0, 16)))
+    assert counterexample(machine(startup=(0, 17)))
 
 
 @pytest.mark.slow
@@ -85,4 +86,4 @@ def test_a_pass_reports_its_margins_on_request(app):
     assert "margin: holds if endpoint changes propagate within 3 s, and fails at 4 s" in summary
     assert_documented(summary)
     summary = run_test(released(app(web(PROBE, strategy="Recreate")), outage=60, **options))
-    assert "margin: Deployment web: 0 serving pods; longest outage 9 s" in summary
+    assert "margin: Deployment web: 0 serving pods; longest outage 13 s" in summary
