@@ -199,7 +199,8 @@ def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:
             waits.append((yield from terminate_removed_pod(sandbox, view.now)))
     result = None if pod is None else (yield from _sync_existing_pod(view, pod))
     if any(waits):
-        return Reconciled(min(filter(None, (*waits, result and result.requeue_after))))
+        waits.append(result.requeue_after if result else None)
+        return Reconciled(min(filter(None, waits)))
     return result
 
 
