@@ -193,31 +193,32 @@ def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:
             # Resync: no event follows if the mirror pod could not be replaced.
             return Reconciled(SYNC_FREQUENCY_SECONDS)
         return result
-    waits = []
+    later = None  # a removed pod may still be stopping beside its namesake
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
-            waits.append((yield from terminate_removed_pod(sandbox, view.now)))
-    result = None if pod is None else (yield from _sync_existing_pod(view, pod))
-    if any(waits):
-        waits.append(result.requeue_after if result else None)
-        return Reconciled(min(filter(None, waits)))
-    return result
-
-
-def _sync_existing_pod(view: View, pod: Pod) -> Program[Effect, Any, Reconciled | None]:
+            later = _sooner(later, (yield from terminate_removed_pod(sandbox, view.now)))
+    if pod is None:
+        return later
     uid = pod.metadata.uid
     if is_terminal(pod):
         yield KillPod(uid, "the pod is in a terminal phase")
         if is_deleting(pod):
             yield force_delete_request(pod)
-        return None
+        return later
     if pod.metadata.deletion_timestamp is not None:
-        return (yield from terminate_deleted_pod(view, pod, pod.metadata.deletion_timestamp))
+        deadline = pod.metadata.deletion_timestamp
+        return _sooner(later, (yield from terminate_deleted_pod(view, pod, deadline)))
     rejection = yield from startup_rejection_reason(view, pod)
     if rejection is not None:
         yield from reject_pod(pod, rejection, view.now)
-        return None
-    return (yield from run_pod(view, pod))
+        return later
+    return _sooner(later, (yield from run_pod(view, pod)))
+
+
+def _sooner(one: Reconciled | None, other: Reconciled | None) -> Reconciled | None:
+    """Return the result that asks for the earlier sync."""
+    results = (each for each in (one, other) if each and each.requeue_after is not None)
+    return min(results, key=lambda each: each.requeue_after or 0, default=other)
 
 
 def run_pod(view: View, pod: Pod) -> Program[Effect, Any, Reconciled | None]:

@@ -56,8 +56,8 @@ REMOVED_POD_GRACE_SECONDS = 1
 """The shortest grace period (``calculateEffectiveGracePeriod`` in pkg/kubelet/pod_workers.go)."""
 
 
-def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, int | None]:
-    """Stop a pod whose object is gone, as after a forced deletion. Return the seconds to wait."""
+def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, Reconciled | None]:
+    """Stop a pod whose object is gone, as after a forced deletion."""
     uid, grace = sandbox.uid, REMOVED_POD_GRACE_SECONDS
     running = [run for run in sandbox.containers if run.state == "running"]
     hook = grace * any(run.has_pre_stop for run in running)
@@ -67,11 +67,11 @@ def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, in
         for run in running if sandbox.is_known and sandbox.removed_at is None else ():
             yield StopContainer(uid, run.name, grace * run.has_pre_stop, grace, now)
         if not sandbox.is_known and now < since + hook:
-            return since + hook - now
+            return Reconciled(since + hook - now)
         yield StopPod(uid)
         left = since + grace + MIN_GRACE_PERIOD_SECONDS - now
         if left > 0 and (yield InspectMachine()).pods[uid].state != "stopped":
-            return left
+            return Reconciled(left)
     yield KillPod(uid, "the Pod object was deleted")
     return None
 
@@ -221,17 +221,18 @@ def advance_pod_shutdown(
     if readiness_gate_types(pod):
         sandbox = with_readiness_gates(pod, sandbox, (yield InspectMachine()).granted, now)
         yield UpdateSandbox(sandbox)
-    is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
     exited = results_despite_exits(pod, sandbox, since, now) if is_precise else []
     unready = sum(not run.ready for run in sandbox.containers if run.stage != "init")
     is_unnoticed = 0 < unready == sum(each.ready for each in exited) and not sandbox.gated
+    is_probed = not is_unnoticed and any(
+        container_named(pod, run.name).readiness_probe for run in sandbox.containers
+    )
     # For a deleted pod with known behaviour, only readiness probes cause interim reports.
-    if (is_probed and not is_unnoticed) or not (sandbox.is_known and is_deleting(pod)):
+    if is_probed or not (sandbox.is_known and is_deleting(pod)):
         yield from report_pod_status(pod, sandbox)
     waits = [each.next_change - now for each in exited if each.ready and each.next_change]
-    return Reconciled(
-        min((deadline - now, *waits, *seconds_until_probe_changes(pod, sandbox, now)))
-    )
+    waits += seconds_until_probe_changes(pod, sandbox, now)
+    return Reconciled(min((deadline - now, *waits)))
 
 
 def _pre_stop_seconds(pod: Pod, run: ContainerRun) -> int:

@@ -21,7 +21,8 @@ def start(tank_simulation, tmp_path):
 
 def failures_after_a_deletion(cluster, **options):
     cluster.kubectl.delete(cluster.state.pods_of("web")[0])
-    cluster.run_until(lambda state: state.failing_requests("web", **options), within=12)
+    if not cluster.run_until(lambda state: state.failing_requests("web", **options), within=12):
+        return set()
     return {each.reason for each in cluster.state.failing_requests("web", **options)}
 
 

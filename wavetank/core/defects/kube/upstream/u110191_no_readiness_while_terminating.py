@@ -30,7 +30,7 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.kubelet.termination",
             "advance_pod_shutdown",
-            "min((deadline - now, *seconds_until_probe_changes(pod, sandbox, now)))",
+            "min((deadline - now, *waits))",
             "deadline - now",
         ),
     ),
