@@ -20,6 +20,7 @@ from wavetank.core.traces.objects_read import (
     SERVICE_QUERIES,
     WORKLOAD_QUERIES,
     Reads,
+    listening_to_queries,
     recording_reads,
 )
 from wavetank.core.traces.trace import Trace
@@ -30,6 +31,7 @@ from wavetank.stateful.execution.script_replay import initialize_without_hypothe
 from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 from wavetank.stateful.options.behaviours import images_used_by, warn_of_unused_behaviours
 from wavetank.stateful.options.claims import describe_unchecked_claim
+from wavetank.stateful.options.closing_servers import ClosingServerWatch
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.mistakes import check_function
 from wavetank.stateful.options.operation_claims import OPERATIONS_CODE_NAME
@@ -61,6 +63,7 @@ class SimulationFactory(ExitStack):
         self._name, self._title = getattr(item, "originalname", "test"), item.name
         self.machines: list[ClusterMachine[Any]] = []
         self._reads: dict[str, Reads] = {}
+        self._is_trial = is_trial
         if not is_trial:
             item.stash[_FACTORY_KEY] = self
 
@@ -99,6 +102,9 @@ class SimulationFactory(ExitStack):
         checks = {self._name, CLAIM_CODE_NAME, OPERATIONS_CODE_NAME, *instance.own_names()}
         for name in checks - self._reads.keys():
             self._reads[name] = self.enter_context(recording_reads(name))
+        space = instance._wavetank.setup.assumptions
+        if not self._is_trial and space is not None and any(space.undeclared_servers()):
+            self.enter_context(listening_to_queries(ClosingServerWatch(instance), (REQUEST_QUERY,)))
         initialize_without_hypothesis(instance)
         return instance
 

@@ -212,7 +212,13 @@ def _explain_stale_route(history: History, pod: Pod, entry: str, checks: int) ->
         late += (
             f"; with externalTrafficPolicy Local, its health checks take {checks} s to drop a node"
         )
-    text = f"stopped while {router} still routed to it: {why}{late}"
+    current = sandbox_of(plane, pod)
+    is_closed = current and any(
+        run.state == "running" and run.behaviour and run.behaviour.accepts_after_sigterm is False
+        for run in current.containers
+    )
+    stopped = "closed its port at SIGTERM" if is_closed else "stopped"
+    text = f"{stopped} while {router} still routed to it: {why}{late}"
     yield pod_cause(CauseKind.STALE_ROUTE, before, pod, text, field)
 
 

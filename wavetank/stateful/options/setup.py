@@ -233,7 +233,8 @@ def _assumption_space(
         return None
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups)
+    is_plain = is_plain_test(machine)
+    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups, is_plain=is_plain)
 
 
 def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
