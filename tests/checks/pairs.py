@@ -209,8 +209,8 @@ PAIRS = {
         shop(container="livenessProbe: {httpGet: {port: 80}}"),
     ),
     "a container that hangs stays": Pair(
-        shop_with_behaviour("hangs_after=60"),
         shop_with_behaviour("hangs_after=60", ALIVE),
+        shop_with_behaviour("hangs_after=60", ALIVE.replace("tcpSocket", "httpGet")),
         is_suspected=True,
     ),
     "containers do not stay up": Pair(

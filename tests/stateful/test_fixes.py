@@ -243,6 +243,18 @@ def test_a_remedy_fits_the_next_version_and_is_valid(app, remedy, fields, behavi
     )
 
 
+@pytest.mark.parametrize("present", ["readinessProbe", "livenessProbe"])
+def test_the_remedy_for_a_hang_is_no_tcp_probe(app, present):
+    text = deployment().replace(':v1"', f':v1", {present}: {{tcpSocket: {{port: 80}}}}')
+    manifests = read_manifests([app(text).manifests])
+    (web,), hangs = all_pod_sources(manifests), {"web:v2": Behaviour(hangs_after=60)}
+    target = remedies.Target(web, manifests, hangs, DurationRanges({}, None))
+    edits = remedies.LIVENESS_PROBE.propose(target, 1).edits
+    (fixed,) = all_pod_sources(edit_manifests(manifests, edits))
+    probe = fixed.spec.containers[0].liveness_probe.rest
+    assert probe["httpGet"]["port"] == 80 and "tcpSocket" not in probe
+
+
 @pytest.mark.slow
 def test_a_database_gets_no_second_replica(app):
     text = deployment(replicas=1).replace("web:v1", "postgres:16")

@@ -89,7 +89,8 @@ class ClusterMachine(ModelMachine[W]):
     durations: ClassVar[Mapping[str, Any]] = {}
     """Seconds, or ranges of them, by workload: ``{"web": {"startup": (5, 60), "shutdown": 10},
     "report": {"run": 600}, "endpoints": 5}``. By default, start-up and shutdown take 0 to 30
-    seconds, a Job's run 0 to 900, and the propagation of endpoints 0 to 2.
+    seconds, a container's ``creation`` 0 to 4, a Job's run 0 to 900, and the propagation of
+    endpoints 0 to 2. A workload may also set ``accepts_after_sigterm`` and ``probe_phase``.
     """
 
     vary: ClassVar[Sequence[str]] = ("durations", "placement")

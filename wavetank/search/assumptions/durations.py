@@ -133,7 +133,7 @@ class DurationRanges:
         Probes' delays count if the durations are varied in this run, or a start-up is declared.
         ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
         """
-        phases = self.by_workload[ANY_WORKLOAD][PROBE_PHASE]
+        phases = self.by_workload[ANY_WORKLOAD].get(PROBE_PHASE, Range(0, 0))
         durations = {
             key: Durations(
                 **{

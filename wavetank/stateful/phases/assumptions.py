@@ -86,7 +86,7 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
         if assumptions == slowest and (
             coverage := _coverage_with_closed_ports(machine, wanted, slowest)
         ):
-            tried[assumptions] = coverage
+            tried[evolve(assumptions, closes_ports=True)] = coverage
             continue
         search = new_timeline_search(machine, wanted, assumptions)
         if (outcome := play_search(machine, search)).failing_timeline is not None:
@@ -134,5 +134,6 @@ def _summary(
         yield "placement: the hard constraints allow none worse than the scheduler's own"
     for assumptions, result in tried.items():
         slow = ", ".join(_TITLES[name] for name in assumptions.longest)
+        slow += ", ports closed at SIGTERM unless declared" * assumptions.closes_ports
         title = assumptions.placement or f"with {slow}"
         yield f"{title}: {result if isinstance(result, str) else result.describe()}"
