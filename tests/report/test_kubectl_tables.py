@@ -138,8 +138,8 @@ def test_a_readiness_probe_fails_until_the_container_responds(start):
     cluster.kubectl.set_image("web", "web:v2")
     cluster.run_for(60)
     ages = {each["MESSAGE"]: each["LAST SEEN"] for each in rows(cluster.kubectl.get_events())}
-    assert ages["Readiness probe failed"] == "40s", "the probe at 20 s is the last to fail"
-    assert ages["Stopping container web"] == "30s"
+    assert ages["Readiness probe failed"] == "37s", "the probe at 23 s is the last to fail"
+    assert ages["Stopping container web"] == "27s"
 
 
 def test_a_pod_that_does_not_fit_preempts_another(start):

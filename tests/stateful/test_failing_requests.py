@@ -58,7 +58,7 @@ def test_rollout_needs_a_pre_stop_hook_that_outlasts_the_lag(start, service, pat
 def test_pod_without_a_probe_gets_requests_before_it_listens(start):
     cluster = start(app(probe=False), timing(opens_after=10))
     cluster.kubectl.scale("web", 3)
-    cluster.run_for(2)
+    cluster.run_for(3 + 2)  # the container's creation, and the endpoint lag
     (failure,) = cluster.state.failing_requests("web")
     assert (failure.reason, failure.nodes) == ("pod not listening", ("n1", "n2", "n3"))
     assert str(failure) == (

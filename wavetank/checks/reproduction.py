@@ -29,7 +29,6 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.kubelet.durations import SLOWEST_START
 
 MAX_REPLICAS = 4
 """The most replicas of each workload, in experiments where the number does not matter."""
@@ -110,8 +109,7 @@ def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> Kube
         max_user_operations=MAX_EXPERIMENT_PODS,
         warm_up=WARM_UP_ROUNDS + max(stateful_replicas, default=0),
     )
-    if "behaviours" in experiment.settings:
-        trial_config = evolve(trial_config, durations=SLOWEST_START, precise_kubelet=True)
+    trial_config = evolve(trial_config, precise_kubelet="behaviours" in experiment.settings)
     return evolve(trial_config, **experiment.settings)
 
 

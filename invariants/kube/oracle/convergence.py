@@ -96,7 +96,9 @@ def rounds_for_slow_containers(plane: ControlPlane) -> int:
     start = max((slowest.startup, *(_seconds_to_start(config, each, slowest) for each in specs)))
     stop = max((slowest.shutdown, *(seconds_to_stop(config, each, slowest) for each in specs)))
     if creation := max((each.creation for each in config.durations.values()), default=0):
-        start += creation + max((len(each.init_containers) for each in specs), default=0)
+        # Each start in a pod waits for the next round.
+        starts = 1 + max((len(each.init_containers) for each in specs), default=0)
+        start += creation + starts * SECONDS_PER_ROUND
     pods: int = max((len(plane.nodes), *replicas))
     return (1 + pods) * (start + stop) // SECONDS_PER_ROUND
 
@@ -119,7 +121,10 @@ def base_rounds(plane: ControlPlane) -> int:
 
 def rounds_for_job_runs(plane: ControlPlane, runs: int) -> int:
     """Return the rounds that ``KubeConfig.durations`` add to this many runs of a Job's pods."""
-    seconds = (each.creation + each.run + each.shutdown for each in plane.config.durations.values())
+    seconds = (
+        (each.creation and each.creation + SECONDS_PER_ROUND) + each.run + each.shutdown
+        for each in plane.config.durations.values()
+    )
     return runs * max(seconds, default=0) // SECONDS_PER_ROUND
 
 

@@ -7,9 +7,9 @@ are computed from the EndpointSlices, without calling the model's proxy code.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
+from typing import Any
 
 from attrs import frozen
-from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.network.kube_proxy import (

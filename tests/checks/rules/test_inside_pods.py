@@ -286,3 +286,13 @@ def test_job_pods_that_preempt_servers_are_reported(cpu, policy, expected):
     run = job(container(cpu=cpu), pod={"priorityClassName": "urgent"}, cron={})
     servers = workload(container(cpu="1"), replicas=2)
     assert severity("pod-preemption", node("a"), node("b"), urgent, run, servers) == expected
+
+
+LATE_LIVENESS = {"initialDelaySeconds": 15, "periodSeconds": 30, "failureThreshold": 2}
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(45, None), (58, "wrong")])
+def test_a_start_up_must_fit_every_phase_of_its_liveness_probe(seconds, expected):
+    main = container(livenessProbe={"httpGet": {"port": 80}} | LATE_LIVENESS)
+    manifest = workload(main, annotations=behaviour_annotations(main=f"opens_after={seconds}"))
+    assert severity("containers-killed", manifest) == expected

@@ -44,7 +44,7 @@ from wavetank.model.kubelet.container_validation import (
     is_valid_image_name,
     violates_run_as_non_root,
 )
-from wavetank.model.kubelet.durations import MAX_CREATION_SECONDS
+from wavetank.model.kubelet.durations import MAX_CREATION_SECONDS, SLOWEST_START
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container_timeline import (
@@ -134,7 +134,7 @@ def _check_restart_loops(
 ) -> Iterator[ManifestFinding]:
     """Suspect repeated restarts, other than those of a hung container, which are intended."""
     owner = with_capped_replicas(workload.template_of, 1)
-    settings = {"behaviours": FrozenMap(_without_hangs(behaviours))}
+    settings = {"behaviours": FrozenMap(_without_hangs(behaviours)), "durations": SLOWEST_START}
     fix_by_cause, declared = {}, behaviours.values()
     if any(each.liveness_probe or startup_probe(each) for each in workload.spec.containers):
         fix_by_cause["by its liveness or startup probe"] = (
@@ -235,7 +235,11 @@ def _check_progress_deadline(
                 (owner,),
                 # The first round takes 10 seconds, so this waits until 1 second past the deadline.
                 (*fair_rounds(1), *wait_seconds(max(deadline - 9, 1))),
-                settings={"behaviours": FrozenMap(behaviours), "warm_up": 0},
+                settings={
+                    "behaviours": FrozenMap(behaviours),
+                    "warm_up": 0,
+                    "durations": SLOWEST_START,
+                },
             ),
         )
 
