@@ -7,9 +7,9 @@ are computed from the EndpointSlices, without calling the model's proxy code.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
+from typing import Any
 
 from attrs import frozen
-from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.network.kube_proxy import (
@@ -38,12 +38,9 @@ def _hinted_backend_sets(
 ) -> Iterator[Backends]:
     """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
     endpoints: list[Any] = [each.rest for one in slices for each in one.endpoints]
-    zones = {
-        zone
-        for each in endpoints
-        for hint in (each.get("hints") or {}).get("forZones") or ({},)
-        for zone in (each.get("zone"), hint.get("name"))
-    }
+    hints: list[Any] = [each["hints"] for each in endpoints if each.get("hints")]
+    zones = {each.get("zone") for each in endpoints}
+    zones |= {zone["name"] for each in hints for zone in each.get("forZones") or ()}
     for zone in filter(None, zones) if not is_local else ():
         yield expected_backends(
             port, slices, "", topology_hints_for({"topology.kubernetes.io/zone": str(zone)}, node)
