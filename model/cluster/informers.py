@@ -120,6 +120,18 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
     )
 
 
+def add_synced_informer(plane: ControlPlane, process: ProcessName, stream: str) -> ControlPlane:
+    """Give a process an informer that it lacks, as if that had been watching all along."""
+    watching = plane.informers.get(stream, FrozenMap())
+    if process in watching:
+        return plane
+    informer, cache = Informer(connected=False), plane.cache_for(process)
+    if cache is not None and plane.processes[process].up:
+        informer = Informer(_build_shared_cache(cache.list(stream)), cache.revision)
+    informers = plane.informers.set(stream, watching.set(process, informer))
+    return evolve(plane, informers=informers, streams=(*plane.streams, f"{process}/{stream}"))
+
+
 def disconnect_informer(
     plane: ControlPlane, process: ProcessName, stream: str, *, forget: bool
 ) -> ControlPlane:
