@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import sys
 from base64 import b64encode
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
@@ -13,6 +14,7 @@ import yaml
 from tests.apart import run_in_fork, run_pytest_in_fork
 from tests.hostile_text import HOSTILE, assert_inert
 from tests.plugin.test_patch_file import APP
+from tests.real_programs import require_program
 from wavetank.cli import main
 
 pytestmark = pytest.mark.slow
@@ -162,6 +164,10 @@ def test_the_outputs_about_a_trace_are_safe(project):
     run_command(project, "show", path, "--get=events")
     for form in ("mermaid", "itf"):
         run_command(project, "show", path, f"--format={form}", "-o", "-")
+    run_command(project, "show", path, f"--format={HOSTILE}", codes=[2])
+    page = run_in_fork(lambda: main(["show", path, "-o", "-"]), project).stdout
+    assert "\n::placeholder {" in page and "##[" not in page
+    assert_no_secret(page)
 
 
 @pytest.mark.parametrize("form", ["text", "json", "sarif", "junit", "markdown"])
@@ -213,6 +219,22 @@ INVALID_SECRETS = [
 def test_an_error_in_a_secret_does_not_quote_its_value(project, fields):
     (project / "secret.yaml").write_text(f"{SECRET}{fields}\n")
     run_command(project, "check", "secret.yaml", "--steps=1", "--jobs=1", codes=range(4))
+
+
+def test_a_chart_is_fixed_without_the_values_of_its_secrets(project, monkeypatch):
+    monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=":")
+    chart = project / "chart"
+    (chart / "templates").mkdir(parents=True)
+    (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
+    (chart / "values.yaml").write_text(f"password: {PLAIN}\n")
+    data = "data:\n  a: {{ .Values.password | b64enc }}\n"
+    (chart / "templates/app.yaml").write_text(f"{APP}---\n{SECRET}{data}")
+    (project / "test_app.py").write_text(TESTS.replace("app.yaml", "chart"))
+    result = run_pytest_in_fork(project, "-k", "test_fix", "--tank-fix-seconds=3600")
+    assert "render this:" in str(result.stdout) and "it has no diff" in str(result.stdout)
+    assert_safe(f"{result.stdout}\n{result.stderr}", project)
+    (trace,) = (project / "traces").iterdir()
+    assert_no_secret(trace.read_text())
 
 
 def test_a_project_without_wavetank_keeps_its_reports(tmp_path):

@@ -22,7 +22,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from importlib import import_module
 from io import TextIOWrapper
 from pathlib import Path
-from traceback import extract_tb, print_exception
+from traceback import extract_tb, format_exception
 from typing import Any, NamedTuple
 
 from wavetank.cli.command_parser import (
@@ -354,7 +354,7 @@ def _report_crash(error: Exception) -> int:
     if isinstance(error, OSError) and error.errno == errno.ENAMETOOLONG:
         return _print_error(f"{truncate_name(str(error.filename))}: {error.strerror}", 2)
     if os.environ.get("WAVETANK_TRACEBACK"):
-        print_exception(error)
+        print(escape_control_sequences("".join(format_exception(error))), end="", file=sys.stderr)
     if isinstance(error.__cause__, Exception):
         error = error.__cause__
     if _is_malformed_invariant(error):

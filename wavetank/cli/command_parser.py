@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NoReturn
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 
 COMMON_OPTIONS = {
     "check": "--base --skip-remote --exclude --namespace --strict --accept --summary --format",
@@ -44,7 +45,7 @@ class CommandParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Exit with one line that says what is wrong, instead of the whole usage."""
-        self.exit(2, f"{self.prog}: {message}; see `{self.prog} --help`\n")
+        self.exit(2, f"{self.prog}: {escape_output(message)}; see `{self.prog} --help`\n")
 
     def _get_value(self, action: argparse.Action, arg_string: str) -> Any:
         """Report a value that one of wavetank's own types rejects as ``BadInput``."""

@@ -19,6 +19,7 @@ from wavetank.cli.options import add_format_option, add_namespace_option, add_ti
 from wavetank.cli.terminal import print_line, print_result, print_table, status_line
 from wavetank.core.support.deadlines import timer
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
 from wavetank.invariants.feasibility.messages import format_names
@@ -250,12 +251,8 @@ def _print_pods_by_node(steps: Sequence[PlacementStep]) -> None:
         pods_by_node[step.node][step.group.name] += step.count
     table = Table("node", "pods")
     for node in sorted(pods_by_node)[:MAX_LINES]:
-        table.add_row(
-            node,
-            format_names(
-                [f"{n} of {name}" for name, n in pods_by_node[node].items()], "more groups"
-            ),
-        )
+        groups = [f"{n} of {name}" for name, n in pods_by_node[node].items()]
+        table.add_row(escape_output(node), escape_output(format_names(groups, "more groups")))
     print_table(table)
     if len(pods_by_node) > MAX_LINES:
         print_line(

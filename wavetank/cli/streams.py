@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
-from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.log_commands import escape_log_commands_in_json
 from wavetank.core.support.safe_text import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
 from wavetank.core.support.safe_text import escape_output
 
@@ -42,7 +42,7 @@ class _PipeTolerantStream:
 
     def write(self, text: str) -> int:
         try:
-            self._stream.write(escape_log_commands(text, "\\u{:04x}"))
+            self._stream.write(escape_log_commands_in_json(text))
         except OSError as error:
             self._discard_if_closed(error)
         return len(text)

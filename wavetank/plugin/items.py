@@ -274,7 +274,7 @@ class HuntItem(pytest.Item):
         )
         self.user_properties.append(("wavetank hunt", f"{line}\n{details}"))
         if result.interrupted:
-            self.session.shouldstop = line
+            self.session.shouldstop = escape_output(line)
         if result.traces:
             lines = []
             for trace in result.traces:

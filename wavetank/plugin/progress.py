@@ -40,7 +40,7 @@ def progress_of(item: pytest.Item) -> Iterator[Callable[[str], None]]:
         has_reporter = item.config.pluginmanager.has_plugin("terminalreporter")
         is_terminal = has_reporter and os.isatty(_STDOUT) and os.getenv("TERM") != "dumb"
     with _terminal_line(item.config) if is_terminal else _log_lines(item) as show:
-        yield lambda text: _ignoring_lost_output(show, text)
+        yield lambda text: _ignoring_lost_output(show, escape_output(text))
 
 
 @contextmanager

@@ -68,7 +68,7 @@ class MergedFixes:
     def add(self, fix: FixRecord) -> str | None:
         """Add a fix, or return why it cannot be added."""
         if not fix["edits"]:
-            return "it has no diff"
+            return "it has no diff; its report shows the changed objects"
         own = [ObjectEdit(file, title, Edit(*edit)) for file, title, *edit in fix["edits"]]
         others = [each for each in self.patch.edits if not any(_is_same(each, e) for e in own)]
         new = [each for each in own if not any(_is_same(each, e) for e in self.patch.edits)]
