@@ -32,7 +32,7 @@ MISTAKES = {
     "maxDisturbances = 1": "did you mean max_disturbances?",
     "def tearDown(self): pass": "tearDown is never called; did you mean teardown?",
     "def setup_method(self): pass": "setup_method is never called; use __init__",
-    "has_nodes = None\n    def is_up(self): assert self.state.nodes": "is_up is never called; add @",
+    "has_nodes = None\n    def is_up(self): assert self.state.nodes": "is_up is never called",
     "def teardown(self): return False": "teardown returned False, which is ignored",
     "def teardown(self): assert not stopped(self.state)": "is never 'running' (test_it.py:",
     "user_invariants = [no_writes]": "by='kube-scheduler' matches no process; did you mean 'sch",
@@ -124,7 +124,7 @@ def test_helpers_pass_and_the_summary_lists_what_is_doubtful(tmp_path):
             "  no_jobs: by='job-controller' matches no process of this cluster",
         ]
     )
-    assert result.stdout.str().count("never matched") == 3
+    assert result.stdout.str().count("  never matched") == 3
 
 
 CALLED_ELSEWHERE = """

@@ -37,6 +37,7 @@ HEADER = """
 from types import SimpleNamespace
 
 from hypothesis.stateful import initialize, invariant, precondition, rule
+from wavetank import always
 from wavetank.stateful import KubeMachine, for_each, operations_finish, requests_succeed
 
 class Base(KubeMachine):
@@ -88,6 +89,14 @@ CLAIMS = {
     "@invariant()\ndef ok(self): len(self.state.pods_of('db')) > 0": (WARNS, "add assert"),
     "@invariant()\ndef ok(self): assert self.state.serving_pods": (WARNS, "always true"),
     "@invariant()\ndef ok(self): assert 0\n@invariant()\ndef ok(self): ...": (WARNS, "replaced"),
+    "@invariant()\ndef ok(self):\n    if len(self.state.nodes) > 9:\n        assert 0": (
+        WARNS,
+        "ok never reached an assertion",
+    ),
+    "@invariant()\ndef ok(self):\n    if not self.state.nodes:\n        raise KeyError": (
+        PASSES,
+        "",
+    ),
     "def spare(self): assert self.state.nodes": (WARNS, "spare is never called"),
     "faults = {'lose_zone': 1}\nmanifests = ['app.yaml', 'node.yaml']": (WARNS, "lose_zone could"),
 }
@@ -129,11 +138,21 @@ PLAIN_TESTS = {
     "cluster.run_for(30)": (WARNS, "false for 30 s, so its deadline is undecided"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
-    "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "follows the last step"),
+    "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows claim"),
     "cluster.kubectl.set_image('db', 'db:v1')": (WARNS, "nothing to change"),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
     "cluster.inject('lose_answer')": (WARNS, "lose_answer was not possible"),
+    "state = cluster.state\ncluster.kubectl.scale('db', 0)\ncluster.run_for(9)\n"
+    "assert state.pods_of('db')": (
+        WARNS,
+        "a stored state",
+    ),
+    f"cluster.inject('crash_node', {WEB_NODE})\ncluster.run_for(9)\n"
+    "assert cluster.state.ready_pods('web')": (
+        WARNS,
+        "use serving_pods",
+    ),
     "cluster.heal('crash_node')": (WARNS, "heal had no effect"),
     "cluster.kubectl.set_load('web', cpu='1')": (WARNS, "no autoscaler of Deployment default/web"),
     "assert not cluster.state.objects('Pod', labels={'app': 'wbe'})": (WARNS, "never matched"),
@@ -212,6 +231,12 @@ MODULE_CLAIMS = """
 SHARED = [requests_succeed("web")]
 forgotten = requests_succeed("db")
 
+@always("network")
+def elsewhere(cluster): ...
+
+def test_plain(tank_simulation):
+    tank_simulation("app.yaml")
+
 class Shop(StopBase):
     claims = SHARED
 
@@ -223,6 +248,7 @@ TestShop = Shop.TestCase
 def test_a_claim_of_the_module_that_nothing_reads_is_checked(tmp_path):
     output = run_source(tmp_path, MODULE_CLAIMS)
     assert "forgotten is violated" in output and "3 invariants checked" in output
+    assert "elsewhere is never checked: this model has no 'network'" in output
 
 
 def test_a_subclass_replaces_the_claims_of_a_container():

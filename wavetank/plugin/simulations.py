@@ -127,16 +127,20 @@ class SimulationFactory(ExitStack):
     def _unobserved_steps(self, machine: ClusterMachine[Any]) -> Iterator[str]:
         """Yield a cause if the checks came before a change had its effects, or after all steps."""
         execution, run = machine._wavetank, machine._wavetank.run
-        if execution.steps_before_claim == len(run.actions) > len(execution.setup.start.actions):
-            yield "a claim follows the last step, so it saw one state; call claim() first"
+        if execution.steps_before_claim == len(run.actions) and execution.own_invariants.invariants:
+            yield "no step follows claim() or unchecked(), so the claims have not seen its steps"
+        queries = {each.latest.name: each.latest for each in self._reads[self._name]}
+        if "serving_pods" not in queries and (ready := queries.get("ready_pods")):
+            serving = ready.state.serving_pods(ready.subject())
+            if execution.schedule.outages.held and any(pod not in serving for pod in ready.result):
+                yield "ready_pods counts a pod that a fault has stopped; use serving_pods"
         if not run.actions or not is_disturbance(run.model, last := run.actions[-1]):
             return
         # A fault changes at once which pods really serve.
         is_fault = getattr(run.model.rule_of(last), "fault", None)
         delayed = {*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY, "pods_on_node"}
         delayed -= {"serving_pods", "serving_endpoints", REQUEST_QUERY} if is_fault else set()
-        queries = (each.latest for each in self._reads[self._name])
-        is_read = any(each.state is run.state and each.name in delayed for each in queries)
+        is_read = any(each.state is run.state and each.name in delayed for each in queries.values())
         if (
             is_read or execution.own_invariants.invariants
         ) and not execution.definitions.has_teardown:

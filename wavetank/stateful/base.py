@@ -202,6 +202,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @property
     def state(self) -> W:
         """The present state of the model. It is immutable."""
+        self._wavetank.note_read()
         state, watcher = self._wavetank.run.state, self._wavetank.setup.watcher
         return state if watcher is None else watcher.view(state)
 
@@ -240,6 +241,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         note_call(
             self._wavetank.gaps, "" if is_converged else "converge timed out; assert its result"
         )
+        self._wavetank.note_read()
         return is_converged
 
     # Built-in rules.

@@ -431,6 +431,7 @@ class Kubectl:
             return NodeOperationResult()
         started = self._plane.node_operations[earlier:]
         result = wait_for_operations(self._execution, type(request).kind(), started)
+        self._execution.note_read()
         if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
             report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
             self._execution.has_seen_blocked_drain |= is_result_used(sys._getframe(2))

@@ -268,7 +268,7 @@ class MachineTotals:
         for name in self.unevaluated:
             yield f"{name} was never checked, because its precondition never held"
         for query in describe_unmatched(self.queries)[:MAX_LISTED]:
-            yield f"a query never matched an object, so what is said of them all holds: {query}"
+            yield f"{query} never matched an object; check its labels, namespace and name"
         for name, selection in self.selections.items():
             if keys := selection.unchecked.get(NO_PODS):
                 yield f"{name} skips Services that select no pods: {format_names(keys)}"

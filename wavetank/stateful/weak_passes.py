@@ -15,6 +15,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.variants.restrictions import fault_named, operation_named, parse_names
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -60,12 +61,12 @@ _TIMED_KINDS = ("Job", "CronJob")
 
 def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     """Add the gaps of a run that is over to those of its test."""
-    found = list(execution.gaps.items())
+    found = [*execution.gaps.items(), *_assertion_gaps(execution)]
     plane, setup = control_plane_of(execution.run.state), execution.setup
     if setup.generates is None:
         found += _disturbance_gaps(execution, gaps)
     if setup.assumptions is not None:
-        found += (*_option_gaps(execution, plane), *_load_gaps(plane))
+        found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_missed_deadline
@@ -73,6 +74,28 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
             found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
     for key, cause in found:
         note_gap(gaps, key, cause)
+
+
+def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
+    checker = execution.own_invariants
+    for name in checker.evaluated:
+        cause = f"{name} never reached an assertion; check its conditions and loops"
+        yield f"asserts {name}", "" if name in checker.asserted else cause
+
+
+def _read_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
+    """Yield a gap if the user's code has not looked at the cluster since it was first disturbed."""
+    run, machine = execution.run, execution.machine
+    is_judged = getattr(machine, "manifests", None) or execution.own_invariants.invariants
+    if not is_judged or machine.defect or any(map(is_user_declared, run.checker.invariants)):
+        return
+    first = next((n for n, e in enumerate(run.actions, 1) if is_disturbance(run.model, e)), None)
+    if first is not None and first < len(run.actions):
+        cause = (
+            "nothing reads the cluster after it is disturbed; add a claim, or query `state` "
+            "again, because a stored state or result does not change"
+        )
+        yield "reads", "" if execution.steps_before_read >= first else cause
 
 
 def _named_disturbances(execution: Execution[Any]) -> Iterator[tuple[str, str, list[Row[Any]]]]:
@@ -143,6 +166,8 @@ def _start_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
     if is_plain_test(machine):
         for name in (each for each in _SEARCH_OPTIONS if vars(machine).get(each)):
             yield name, f"{name} is an option of the search, and a plain test makes only one run"
+        if own.rules.keys() - own.initializers and not _is_disturbed(execution):
+            yield "rules", "a plain test does not call the machine's rules; call them yourself"
         return
     if (
         machine.max_user_operations

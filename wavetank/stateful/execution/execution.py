@@ -149,7 +149,8 @@ class Execution(Generic[W]):
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
-    - ``steps_before_claim``: the length of the run at the last call of ``claim``.
+    - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
+    - ``steps_before_read``: its length when the user's code last looked at the cluster.
     - ``gaps``: the user's calls that had no effect, and those that had one.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
@@ -186,7 +187,8 @@ class Execution(Generic[W]):
         self.unrecovered = ""
         self.gaps: Gaps = {}
         self.has_seen_blocked_drain = False
-        self.random_waits = self.steps_before_claim = 0
+        self.random_waits = self.steps_before_read = 0
+        self.steps_before_claim: int | None = None
         self.meter: AvailabilityMeter | None = None
 
     # Simulated time.
@@ -308,8 +310,13 @@ class Execution(Generic[W]):
         """Whether a rule of the user's is running, or ``teardown`` has begun."""
         return self.phase is RunPhase.IN_RULE or self.phase >= RunPhase.TEARDOWN
 
+    def note_read(self) -> None:
+        """Record that the user's code looks at the present state."""
+        self.steps_before_read = len(self.run.actions)
+
     def needs_whole_cluster(self, reason: str) -> None:
         """Record that the user's code depends on every object. This ends a run on a slice."""
+        self.note_read()
         if self.setup.watcher is not None:
             self.setup.watcher.note_everything(reason)
 
@@ -401,6 +408,7 @@ class Execution(Generic[W]):
         finally:
             self._checks = status if status is CheckStatus.PAUSED else CheckStatus.STALE
             self.own_invariants.false_since.clear()
+            self.steps_before_claim = len(self.run.actions)
 
     def end_timeline(self, error: BaseException | None) -> MachineFailure | None:
         """Return the failure of a timeline that ended with this error, or with none.

@@ -23,6 +23,9 @@ from wavetank.stateful.support.user_source import is_library_class, is_read_by_u
 INSTANCE_CLAIM_PREFIX = "self_"
 """Begins the name of a claim that is stored on an instance, which its class does not know."""
 
+ONE_LINE_CLAIM_ATTRIBUTE = "wavetank_one_line_claim"
+"""Marks the invariant of a claim."""
+
 MAX_DEPTH = 6
 """The most containers around a claim."""
 
@@ -75,6 +78,7 @@ class Claim:
 
     def _adopt(self, check: Callable[..., None], name: str, owner: type) -> None:
         self.mark_used()
+        setattr(check, ONE_LINE_CLAIM_ATTRIBUTE, True)
         check.__name__, check.__qualname__ = name, f"{owner.__qualname__}.{name}"
         check.__module__, check.__doc__ = owner.__module__, f"The claim {self}."
 

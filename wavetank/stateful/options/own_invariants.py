@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from contextlib import nullcontext
+from functools import partial
 from inspect import isfunction, unwrap
 from traceback import walk_tb
 from typing import Any, TypeVar
@@ -16,12 +18,15 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.stateful.options.claims import ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.stateful.options.subjects import ChangedSubjects, Subjects, subjects_of
+from wavetank.stateful.support.assertions import watching_assertions
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 _DEADLINE_ATTRIBUTE = "wavetank_within_seconds"
 _SUBJECT_ATTRIBUTE = "wavetank_subject"
+_UNWATCHED = nullcontext()
 
 
 def within_seconds(seconds: int) -> Callable[[F], F]:
@@ -150,6 +155,7 @@ class UserInvariantChecker:
     """Checks the ``invariants`` of one machine instance, whose simulated time ``clock`` returns.
 
     - ``evaluated``: the names of those whose preconditions have held.
+    - ``asserted``: those of them that have reached an assertion.
     - ``false_since``: when each one with a deadline became false, if it still is.
     - ``has_missed_deadline``: whether one was overdue, which a plain test may have expected.
     - ``deferred``: while the test lists all failing subjects, the new ones of this run.
@@ -160,6 +166,7 @@ class UserInvariantChecker:
     ) -> None:
         self.invariants, self._deadlines, self._clock = invariants, deadlines, clock
         self.evaluated: set[str] = set()
+        self.asserted: set[str] = set()
         self.false_since: dict[str, int] = {}
         self.has_missed_deadline = False
         self._last_false: dict[str, tuple[int, BaseException]] = {}
@@ -188,10 +195,17 @@ class UserInvariantChecker:
                     self.false_since.pop(deadline_key(name, subject), None)
                 continue
             self.evaluated.add(name)
-            if (subjects := subjects_of(each.function)) is None:
-                self._evaluate(name, name, each.function, machine)
-            else:
-                self._check_subjects(machine, name, each.function, subjects)
+            if hasattr(each.function, ONE_LINE_CLAIM_ATTRIBUTE):
+                self.asserted.add(name)
+            with (
+                _UNWATCHED
+                if name in self.asserted
+                else watching_assertions(partial(self.asserted.add, name))
+            ):
+                if (subjects := subjects_of(each.function)) is None:
+                    self._evaluate(name, name, each.function, machine)
+                else:
+                    self._check_subjects(machine, name, each.function, subjects)
 
     def _evaluate(self, name: str, key: str, function: Callable[..., Any], *args: Any) -> None:
         if name in self._deadlines:

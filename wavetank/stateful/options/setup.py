@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
@@ -13,7 +14,7 @@ from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.core.extensions import load_extensions
+from wavetank.core.extensions import load_extensions, user_invariants_for
 from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
@@ -226,6 +227,15 @@ def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
     if config is None or config.real_components:
         return notes
     modules = {each.__module__ for each in machine.__mro__}
+    members = getattr(sys.modules.get(machine.__module__), "__dict__", {}).values()
+    if all(
+        getattr(e, "model", machine.model) == machine.model for e in members if isinstance(e, type)
+    ):
+        applicable = {each.name for each in user_invariants_for(start.model)}
+        for each in declared_invariants():
+            if each.module == machine.__module__ and each.name not in applicable:
+                cause = f"{each.name} is never checked: this model has no {each.component!r}"
+                warn_if_test_passes(machine, cause)
     for each in start.checker.invariants:
         if not each.module.startswith("wavetank."):
             is_own = each.module in modules or machine.user_invariants is not None

@@ -1,0 +1,65 @@
+"""Tells whether a call of a user's invariant has reached an assertion."""
+
+from __future__ import annotations
+
+import ast
+import sys
+import sysconfig
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import lru_cache
+from types import FrameType
+from typing import Any
+
+from wavetank.stateful.support.user_source import last_name, parse_file
+
+_LIBRARY_FOLDERS = (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
+
+
+@contextmanager
+def watching_assertions(on_reached: Callable[[], object]) -> Iterator[None]:
+    """Call ``on_reached`` if the block runs an assertion, or if a debugger prevents tracing."""
+
+    def trace(frame: FrameType, _event: str, _argument: Any) -> Any:
+        if frame.f_globals.get("__name__", "").startswith("wavetank."):
+            return None
+        lines = _assertion_lines(frame.f_code.co_filename)
+        if lines is None or frame.f_lineno in lines:
+            on_reached()
+            sys.settrace(None)
+        return trace
+
+    if (outer := sys.gettrace()) is None:
+        sys.settrace(trace)
+    else:
+        on_reached()
+    try:
+        yield
+    finally:
+        sys.settrace(outer)
+
+
+@lru_cache(maxsize=256)
+def _assertion_lines(file: str) -> frozenset[int] | None:
+    """Return the lines that assert, or decide whether to raise. None for unknown user's code."""
+    if file.startswith((*_LIBRARY_FOLDERS, "<frozen", "<attrs")):
+        return frozenset()
+    if not (tree := parse_file(file)).body:
+        return None
+    return frozenset(
+        line
+        for node in ast.walk(tree)
+        if isinstance(node, ast.stmt) and not isinstance(node, ast.FunctionDef | ast.ClassDef)
+        if _asserts(node) or any(map(_raises, ast.walk(node)))
+        for line in range(node.lineno, getattr(node, "test", node).end_lineno + 1)  # type: ignore[operator]
+    )
+
+
+def _asserts(statement: ast.stmt) -> bool:
+    call = getattr(statement, "value", None)
+    is_helper = isinstance(call, ast.Call) and last_name(call.func).startswith("assert")
+    return is_helper or isinstance(statement, ast.Assert)
+
+
+def _raises(node: ast.AST) -> bool:
+    return isinstance(node, ast.Raise) or last_name(node) in ("fail", "raises")
