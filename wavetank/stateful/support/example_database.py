@@ -14,7 +14,6 @@ from typing import Any
 
 from hypothesis import settings, stateful
 from hypothesis.database import ExampleDatabase
-from hypothesis.internal.reflection import function_digest
 
 _FORMER_SIGNATURE = Signature(return_annotation="None")
 
@@ -46,7 +45,10 @@ def read_former_database_keys(base: type) -> None:
 
     ``run_state_machine_as_test`` calls no method of a machine before it has read the database, so
     this wraps the function that builds its test. Tests of other classes are left as they are.
+    It relies on two private names of Hypothesis. Without them, only the present key is read.
     """
+    if not {"get_state_machine_test", "function_digest"} <= vars(stateful).keys():
+        return
     build_test: Callable[..., Any] = stateful.get_state_machine_test
 
     @wraps(build_test)
@@ -70,4 +72,5 @@ def read_former_database_keys(base: type) -> None:
 
 
 def _key_of(test: Any) -> bytes:
-    return function_digest(test.hypothesis.inner_test)
+    key: bytes = vars(stateful)["function_digest"](test.hypothesis.inner_test)
+    return key
