@@ -23,7 +23,13 @@ SCRATCH = [pinned(volumes=[{"name": "tmp", "emptyDir": {}}])]
 UNMANAGED = [
     pinned(),
     manifest(
-        "v1", "Pod", "debug", {"nodeName": "n1", "containers": [{"name": "sh", "image": "sh"}]}
+        "v1",
+        "Pod",
+        "debug",
+        {
+            "nodeSelector": {"kubernetes.io/hostname": "n1"},
+            "containers": [{"name": "sh", "image": "sh"}],
+        },
     ),
 ]
 
