@@ -128,8 +128,10 @@ def _draw_setup(test: MachineTest, draw: DrawFunction) -> tuple[MachineSetup, An
     """Return the set-up and the start of a run with drawn assumptions, if the cluster starts so."""
     setup = test.setup()
     assert setup.assumptions is not None
+    is_only_aim = setup.defers_built_ins and definitions_of(test.machine).wants_fair_time
     with exclude_from_deadline(), suppress(NotConverged):
-        if (assumptions := draw_assumptions(setup.assumptions, draw)) != LUCKIEST:
+        assumptions = draw_assumptions(setup.assumptions, draw, is_only_aim=is_only_aim)
+        if assumptions != LUCKIEST:
             return test.setup_under(assumptions), assumptions
     return setup, None
 

@@ -11,13 +11,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.stateful.support.stored_draws import DrawFunction
 
-LUCKIEST_RUNS = 4
-"""About one in this many runs draws nothing. Only those check the model and a full recovery."""
 
+def draw_assumptions(
+    space: AssumptionSpace, draw: DrawFunction, *, is_only_aim: bool
+) -> Assumptions:
+    """Draw each duration of each container from its whole range, and one of the placements.
 
-def draw_assumptions(space: AssumptionSpace, draw: DrawFunction) -> Assumptions:
-    """Draw each duration of each container from its whole range, and one of the placements."""
-    if not draw(st.integers(0, LUCKIEST_RUNS - 1)):
+    Only a run that draws nothing can check the built-in invariants or stall components. About one
+    in two does that, or one in four if the user's claims under fair time are the only aim.
+    """
+    if draw(st.integers(0, 3)) < (1 if is_only_aim else 2):
         return LUCKIEST
     seconds = {
         f"{name} {key}": (draw(st.integers(each.least, each.most)), each.least)

@@ -1,0 +1,180 @@
+"""Each container has its own durations: their corners, the order of the search, and the draws."""
+
+from itertools import product
+
+import pytest
+from hypothesis import Phase
+from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.stateful import invariant, rule
+
+from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.traffic_apps import app as served_app
+from tests.stateful.traffic_apps import write
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.assumptions.corners import further_corners, has_few_corners
+from wavetank.search.assumptions.durations import MAX_SECONDS
+from wavetank.search.timelines.search import SearchStage, TimelineSearch
+from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
+from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.phases.drawn_assumptions import plainest
+
+PROBED = '"web:v1", readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}'
+
+
+def probed(**options):
+    return deployment(**options).replace('"web:v1"', PROBED)
+
+
+def space_of(app, *names):
+    return load_machine_setup(app(*map(deployment, names))).assumptions
+
+
+def points(space):
+    """Return the start-up and shutdown of every workload, in each corner."""
+    for each in (LUCKIEST, *space.timings(), *further_corners(space)):
+        seconds = space.assumed_seconds(each)
+        yield tuple(zip(seconds["startup"].values(), seconds["shutdown"].values(), strict=True))
+
+
+def section(trace, title):
+    return "\n".join(next(each.lines for each in trace.explanation if each.title == title))
+
+
+ENDS = list(product((0, 30), repeat=2))
+
+
+@pytest.mark.parametrize("names", ["a", "ab"])
+def test_few_containers_get_all_corners_once(app, names):
+    space = space_of(app, *names)
+    assert has_few_corners(space)
+    assert sorted(points(space)) == list(product(ENDS, repeat=len(names)))
+
+
+def test_each_of_many_containers_is_alone_in_each_of_its_corners(app):
+    space = space_of(app, *"abcd")
+    found = list(points(space))
+    assert not has_few_corners(space) and len(found) == len(set(found)) == 4 + 4 * 4
+    for index, (startup, shutdown) in product(range(4), ENDS):
+        others = [(30 - startup, 30 - shutdown)] * 3
+        assert (*others[:index], (startup, shutdown), *others[index:]) in found
+
+
+def test_chosen_durations_are_stored_as_words_and_kept_within_their_ranges(app):
+    chosen = {"startup default/a": 17, "shutdown default/a": MAX_SECONDS, "run default/b/c": 0}
+    assumptions = Assumptions(("creation",), chosen=FrozenMap(chosen))
+    assert Assumptions.from_words(assumptions.words()) == assumptions
+    machine = app(deployment("a"))
+    machine.durations = {"a": {"startup": (2, 10)}}
+    seconds = load_machine_setup(machine).assumptions.assumed_seconds(assumptions)
+    assert (seconds["startup"], seconds["shutdown"]) == ({"default/a": 10}, {"default/a": 30})
+
+
+@pytest.mark.slow
+def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app, monkeypatch):
+    stages, play = [], TimelineSearch._play
+
+    def record(search, subject, stage, task):
+        stages.append((stage, task.timeline.assumptions))
+        play(search, subject, stage, task)
+
+    monkeypatch.setattr(TimelineSearch, "_play", record)
+
+    class Shop(app(probed(replicas=1))):
+        user_operations = ["delete_pod"]
+
+        @invariant()
+        def exists(self):
+            assert self.state.get("Deployment", "web")
+
+    summary = run_test(Shop, stateful_step_count=20)
+    is_single = [stage is SearchStage.SINGLES for stage, _ in stages]
+    assert is_single == sorted(is_single, reverse=True) and not all(is_single)
+    assert len({each for stage, each in stages if not each.placement}) == 4
+    assert "complete: the one disturbance, in all 4 corners of the durations" in summary
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("whole_search")
+class TestFailuresInCorners:
+    @pytest.fixture(autouse=True)
+    def no_margins(self, monkeypatch):
+        monkeypatch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_: [])
+
+    def test_a_quick_start_with_a_slow_shutdown(self, app):
+        class Connections(app(probed(replicas=3))):
+            user_operations, max_user_operations = ["rollout_restart"], 1
+
+            @invariant()
+            @within_seconds(10)
+            def at_most_five_run(self):
+                pods = self.state.objects("Pod")
+                assert sum(each.status.phase == "Running" for each in pods) <= 5
+
+        assumed = section(counterexample(Connections), "Assumed")
+        assert assumed.startswith("start-up 0 s, shutdown 30 s")
+
+    def test_a_sidecar_that_is_slower_than_its_application(self, tmp_path):
+        documents = served_app(sleep=10)
+        containers = documents[0]["spec"]["template"]["spec"]["containers"]
+        hook = containers[0]["lifecycle"].copy()
+        containers.append({"name": "proxy", "image": "proxy:1", "lifecycle": hook})
+
+        class Mesh(KubeMachine):
+            manifests, start_converged, faults = write(tmp_path, documents), True, {}
+            user_operations, max_user_operations = ["rollout_restart"], 1
+            answers = requests_succeed("web", needs={"web": ["container/proxy"]})
+
+        trace = counterexample(Mesh)
+        assert "start-up 0 s (web/proxy 30 s)" in section(trace, "Assumed")
+        assert Mesh.replay_trace(trace).outcome == "same"
+
+    def test_three_crashes_with_a_slow_start(self, app):
+        class Crashes(app(probed(replicas=3))):
+            faults, vary = {"container_crashes": 3}, ["durations"]
+
+            @invariant()
+            @within_seconds(15)
+            def serves(self):
+                assert self.state.serving_pods("web")
+
+        trace = counterexample(Crashes)
+        assert "start-up 30 s" in section(trace, "Assumed")
+        assert section(trace, "Cause").count("crashes") == 3
+
+
+@pytest.fixture
+def between_the_corners(app):
+    class Window(app(probed(replicas=1))):
+        max_disturbances, durations = 1, {"creation": 0}
+
+        @rule()
+        def replace(self):
+            self.kubectl.delete(self.state.pods_of("web")[0], force=True)
+            self.run_for(9)
+            is_early = bool(self.state.serving_pods("web"))
+            self.run_for(12)
+            assert is_early or not self.state.serving_pods("web")
+            self.run_for(15)
+
+    return Window
+
+
+@pytest.mark.slow
+def test_random_runs_reach_a_duration_between_the_corners_and_store_it(between_the_corners):
+    database, effort = InMemoryExampleDatabase(), {"stateful_step_count": 10, "derandomize": False}
+    trace = counterexample(between_the_corners, examples=200, database=database, **effort)
+    (word,) = trace.machine.assumptions
+    name, _, seconds = word.partition("=")
+    assert name == "startup default/web" and 9 <= int(seconds.removesuffix("s")) <= 21
+    assert f"start-up {seconds[:-1]} s" in section(trace, "Assumed")
+    assert between_the_corners.replay_trace(trace).outcome == "same"
+    again = counterexample(between_the_corners, database=database, phases=[Phase.reuse], **effort)
+    assert again.machine.assumptions == trace.machine.assumptions
+
+
+def test_drawn_assumptions_shrink_to_the_fewest_and_shortest():
+    drawn = {"startup default/a": 25, "startup default/b": 9, "shutdown default/a": 7}
+    start = Assumptions(placement="packed on node n1", chosen=FrozenMap(drawn))
+    shrunk = plainest(start, lambda each: each.chosen.get("startup default/a", 0) >= 12)
+    assert shrunk == Assumptions(chosen=FrozenMap({"startup default/a": 12}))
