@@ -56,7 +56,7 @@ def app(tmp_path):
     return base
 
 
-def run_test(machine, examples=1, number=0, **more):
+def run_test(machine, examples=1, number=0, is_verbose=True, **more):
     """Run the machine's TestCase with almost no random search, and return its summary."""
     case = seed(number)(machine).TestCase if "database" not in more else machine.TestCase
     wanted = {"max_examples": examples, "stateful_step_count": 1, "database": None} | more
@@ -65,7 +65,7 @@ def run_test(machine, examples=1, number=0, **more):
         case().runTest()
     finally:
         totals = pop_totals()
-    return "\n".join(line for each in totals for line in each.describe(is_verbose=True))
+    return "\n".join(line for each in totals for line in each.describe(is_verbose=is_verbose))
 
 
 @pytest.fixture

@@ -147,7 +147,7 @@ def test_rules_that_change_nothing_or_never_apply_fail(app):
 
 
 @pytest.mark.slow
-def test_a_pass_summarizes_what_was_tried(app, tmp_path, monkeypatch):
+def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 12_000)
 
     @sometimes("kube")
@@ -169,7 +169,7 @@ def test_a_pass_summarizes_what_was_tried(app, tmp_path, monkeypatch):
         def a_pod_serves(self):
             assert self.state.serving_pods("web")
 
-    assert_documented(run_test(Shop).replace(f"{tmp_path}/", ""))
+    assert_documented(run_test(Shop, is_verbose=False))
 
 
 @pytest.mark.slow

@@ -94,8 +94,8 @@ class ClusterMachine(ModelMachine[W]):
     """
 
     vary: ClassVar[Sequence[str]] = ("durations", "placement")
-    """What timelines and random runs vary besides the disturbances. With ``()``, whatever has no declared duration
-    takes no time, and the scheduler's first choice is the only placement.
+    """What timelines and random runs vary besides the disturbances. With ``()``, whatever has no
+    declared duration takes no time, and the scheduler's first choice is the only placement.
     """
 
     reduce: ClassVar[bool] = True
