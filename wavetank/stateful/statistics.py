@@ -34,7 +34,7 @@ from wavetank.stateful.options.filters import (
     collect_matches,
     describe_unmatched,
 )
-from wavetank.stateful.options.setup import MachineSetup, describe_cluster_source
+from wavetank.stateful.options.setup import NO_MANIFESTS, MachineSetup, describe_cluster_source
 from wavetank.stateful.options.shadowed import read_option
 from wavetank.stateful.options.subjects import NO_PODS, Selection, format_names
 from wavetank.stateful.search_scope import SearchScope
@@ -255,7 +255,7 @@ class MachineTotals:
         yield from _describe_unmodelled(self.requests.unmodelled)
         if self.defers_built_ins and has_all:
             yield _MODEL_NOT_CHECKED
-        if self.cluster and has_all:
+        if self.cluster and (has_all or NO_MANIFESTS in self.cluster):
             yield f"cluster: {self.cluster}"
 
     def _describe_search(self) -> Iterator[str]:

@@ -64,6 +64,8 @@ from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
 
+NO_MANIFESTS = "(no `manifests`)"
+
 ActionRules: TypeAlias = tuple[Row[Any], ...]
 
 _FIELDS_FROM_MANIFESTS = (
@@ -339,14 +341,14 @@ def describe_cluster_source(machine: Any, setup: MachineSetup) -> str:
         return ""
     if setup.generates is not None:
         is_drawn = getattr(machine, "clusters", None) is not None
-        return "drawn from `clusters`" if is_drawn else "generated for each run (no `manifests`)"
+        return "drawn from `clusters`" if is_drawn else f"generated for each run {NO_MANIFESTS}"
     if (manifests := getattr(machine, "manifests", None)) is not None:
         names = [manifests] if isinstance(manifests, str | Path) else manifests
         source = ", ".join(map(str, names))
     elif machine.config is not None or definitions_of(machine).kind is MachineKind.ANY_MODEL:
         source = "from `config`"
     else:
-        source = "the built-in example (no `manifests`)"
+        source = f"the built-in example {NO_MANIFESTS}"
     return f"{source}: {', '.join(describe_cluster(config))}"
 
 
