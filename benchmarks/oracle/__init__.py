@@ -1,0 +1,6 @@
+"""An oracle for the search of a default ``KubeMachine`` test.
+
+``applications`` generates a small application from a seed. ``sampler`` plays random runs of it, and
+``claims`` states what the worst of them just violates. The default test must refute each such
+claim; ``verdicts`` runs it. If it passes, ``misses`` finds what the sampler's witness needs.
+"""
