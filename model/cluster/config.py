@@ -198,6 +198,10 @@ class KubeConfig:
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
+    - ``default_cluster``: admission, default spreading and the pod garbage collector take effect
+      whatever other objects exist. Machines, plain tests and ``check`` set this field and the next.
+    - ``assumed_objects``: the StorageClasses, volumes and claims that ``objects`` leave to their
+      cluster. They exist from the start, and no random user operation changes them.
     - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
       served models support this, and ``serve`` sets it. The next three fields
       apply only to such a cluster.
@@ -208,10 +212,15 @@ class KubeConfig:
       ``--real`` and ``--tank-real`` can run such a cluster, and they set this field.
     - ``durations``: how long containers without a behaviour take, by ``namespace/workload`` or
       ``*``. Machines set this field from their ``durations`` option.
+    - ``precise_kubelet``: the kubelet follows upstream in the seconds around a probe and a stop
+      (``kubelet/probes.py``, ``termination.py`` and ``containers.py``). ``check`` sets this field,
+      and so does a machine or plain test in which anything takes time.
     - ``requests``: HTTP requests that users may send. The generated API sessions set this field.
     - ``endpoint_lag``: the seconds, up to 300, after which an endpoint change reaches kube-proxy,
       DNS and the Ingress controller (``endpoint_lag.py``). With a number, every node runs
       kube-proxy. With None, only the nodes of the ``network`` model do, and nothing is delayed.
+    - ``load_balancer_lag``: the least and the most seconds that a cloud load balancer takes to
+      drop a node that fails its health check, or None for no delay. Machines set this field.
     - ``routes``: Gateway API routes that are not stored, but that ``failing_requests`` follows.
     - ``excluded_faults``: ``lose_readiness`` or ``container_crashes``, if it never happens although
       the limit that the two share allows it.
@@ -269,6 +278,8 @@ class KubeConfig:
     quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)
     counts_devices: bool = field(default=False, kw_only=True)
     disabled_controllers: tuple[str, ...] = field(default=(), kw_only=True)
+    default_cluster: bool = field(default=False, kw_only=True)
+    assumed_objects: tuple[KubeObject, ...] = field(default=(), kw_only=True)
     complete: bool = field(default=False, kw_only=True)
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
     disabled_admission_plugins: tuple[str, ...] = field(default=(), kw_only=True)
@@ -276,8 +287,10 @@ class KubeConfig:
     real_components: tuple[str, ...] = field(default=(), kw_only=True)
     requests: tuple[ApiRequest, ...] = field(default=(), kw_only=True)
     endpoint_lag: int | None = field(default=None, validator=_validate_lag, kw_only=True)
+    load_balancer_lag: tuple[int, int] | None = field(default=None, kw_only=True)
     routes: tuple[CustomResource, ...] = field(default=(), kw_only=True, metadata={"digest": False})
     durations: FrozenMap[str, Durations] = field(default=FrozenMap(), kw_only=True)
+    precise_kubelet: bool = field(default=False, kw_only=True)
     bootstrap_until: int = field(default=0, kw_only=True)
     adopts_running: bool = field(default=False, kw_only=True)
     extra_operations: tuple[str, ...] = field(default=(), kw_only=True)

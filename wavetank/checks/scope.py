@@ -8,7 +8,9 @@ from typing import Any
 
 from wavetank.checks.runner import CheckResult
 from wavetank.invariants.plurals import abbreviate_names, format_count
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.custom_pods import find_pod_field
+from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled, find_unmodelled
 from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 
@@ -45,6 +47,21 @@ def describe_acceptances(checked: CheckResult) -> Iterator[tuple[str, str]]:
     yield from (("accepted, but not found", each) for each in checked.unused_acceptances)
 
 
+def describe_unmodelled_input(checked: CheckResult) -> Iterator[tuple[str, str]]:
+    """Unless the check has failed, yield its ignored fields, unread hooks and assumed storage.
+
+    Each is a label and a text.
+    """
+    if checked.problems:
+        return
+    yield from describe_unmodelled(_unmodelled(checked), "wait long enough if nothing else sleeps")
+    yield from (("simulated storage", note) for note in describe_assumed_storage(checked.config))
+
+
+def _unmodelled(checked: CheckResult) -> list[Unmodelled]:
+    return sorted(find_unmodelled(checked.manifests.objects, checked.manifests.objects))
+
+
 def format_scope(checked: CheckResult) -> str:
     """Return the part of the summary that counts what was checked, skipped and excluded."""
     if checked.change and checked.change.why_empty:
@@ -75,6 +92,10 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         "operation_timelines": checked.timelines and checked.timelines.as_json(),
         "environments": list(checked.environments),
         "pods_not_simulated": _custom_resources_with_pods(checked),
+        "unmodelled": [
+            {"type": "hook" if each.is_hook else "field", "name": each.name, "object": each.owner}
+            for each in _unmodelled(checked)
+        ],
         "unread": [
             {
                 "name": each.title,

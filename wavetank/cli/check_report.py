@@ -20,6 +20,7 @@ from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import WHOLE_CLUSTER_SECONDS_PER_POD, CheckResult
 from wavetank.checks.scope import (
     describe_acceptances,
+    describe_unmodelled_input,
     format_scope,
     format_unread_counts,
     pass_verdict_caveats,
@@ -231,6 +232,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     if not checked.result.traces:
         yield from format_hunt_coverage(checked.result)
     yield from map(": ".join, checked.change.lines() if checked.change else ())
+    yield from map(": ".join, describe_unmodelled_input(checked))
     yield from map(": ".join, describe_acceptances(checked))
     if checked.timelines:
         yield f"operation timelines: {checked.timelines.describe()}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -25,6 +24,7 @@ from wavetank.manifests.decoding import ErrorFilter as ErrorFilter
 from wavetank.manifests.decoding import field_warnings, find_custom_kinds, has_field, read_object
 from wavetank.manifests.decoding import read_built_in_object as read_built_in_object
 from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.field_table import is_modelled
 from wavetank.manifests.files import read_manifest_texts, render_command_hint
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
@@ -53,17 +53,6 @@ _FULLY_READ_CLASSES = (
     ResourceQuota,
 )
 """Classes whose untyped fields the API server reads, so they are not reported as ignored."""
-
-_USED_UNTYPED_FIELDS = re.compile(
-    r"\b(volumes|hostNetwork|dns(Policy|Config)|hostAliases|serviceAccount(Name)?|(priority|runtime)ClassName)$"
-    r"|\b((mis)?matchLabelKeys|preemptionPolicy|resourceClaims|resources\.claims)$"
-    r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
-    r"|\b(containers|initContainers)\."
-    r"(env|envFrom|lifecycle|startupProbe|volumeMounts"
-    r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
-    r"|terminationGracePeriodSeconds))$"
-)
-"""Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
 _KINDS_ALLOWING_DUPLICATES = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret"),
@@ -95,7 +84,7 @@ def read_manifests(
             if is_read is not None and is_read(name, text):
                 any_handled = True
                 continue
-            reason = _skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
+            reason = skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
             if reason is None:
                 texts.append((name, edit(name, text) if edit else text))
             else:
@@ -202,7 +191,7 @@ def read_documents(
             if resolved.acted_on and not isinstance(obj, _FULLY_READ_CLASSES)
             else ()
         ):
-            if _USED_UNTYPED_FIELDS.search(path) or path.startswith("status."):
+            if path.startswith("status.") or is_modelled(obj.kind, path):
                 continue
             if has_field(item, path.split(".")):
                 ignored[path] = ignored.get(path, 0) + 1
@@ -231,7 +220,7 @@ def _with_min_replicas(obj: Any, replicas: int) -> Any:
     return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
 
 
-def _skip_reason(text: str, name: str) -> str | None:
+def skip_reason(text: str, name: str) -> str | None:
     """Return why a file in a directory is not a manifest, or None if it is one (valid or not)."""
     if "{{" in text and "}}" in text:
         try:  # alerting rules and dashboards also contain double braces

@@ -11,11 +11,13 @@ invariant violation needs them.
 
 from __future__ import annotations
 
+import os
 import sys
 from argparse import SUPPRESS
 from collections.abc import Generator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
 
 import pytest
 
@@ -27,9 +29,19 @@ from wavetank.core.support.fix_limit import (
 )
 from wavetank.core.support.jobs import JobSettings, job_settings, parse_jobs
 from wavetank.core.support.model_checks import check_model_settings
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.status_line import showing_test_progress
+from wavetank.plugin.interrupts import (
+    InterruptForwarder,
+    is_simulation_test,
+    keeping_failures,
+    skipping_if_worker_is_interrupted,
+    stop_if_interrupted,
+)
+from wavetank.plugin.patch_file import FIXES_ATTRIBUTE, PatchFile
 from wavetank.plugin.progress import log_seconds, progress_of
-from wavetank.plugin.trace_files import is_trace_file
+from wavetank.plugin.safe_reports import SafeReports
+from wavetank.plugin.trace_files import is_trace_file, trace_folder_of
 from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
 if TYPE_CHECKING:
@@ -147,6 +159,9 @@ def pytest_configure(config: pytest.Config) -> None:
         register_profiles()
     _fix_seconds(config)
     _job_settings(config)
+    config.pluginmanager.register(SafeReports(config))
+    if not hasattr(config, "workerinput"):  # not a worker of pytest-xdist
+        config.pluginmanager.register(PatchFile(config))
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
     names = [_resolve_from_rootdir(config, name) for name in configured]
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
@@ -166,7 +181,7 @@ def pytest_configure(config: pytest.Config) -> None:
         if wants_hunt:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
-        raise pytest.UsageError(str(error)) from None
+        raise pytest.UsageError(escape_output(str(error))) from None
 
 
 def _fix_seconds(config: pytest.Config) -> tuple[float | None, float | None]:
@@ -203,6 +218,12 @@ def _resolve_from_rootdir(config: pytest.Config, name: str) -> str:
     return str(in_root) if not Path(name).exists() and in_root.is_file() else name
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Let xdist's controller pass interrupts on to its workers."""
+    if session.config.pluginmanager.has_plugin("dsession"):
+        session.config.pluginmanager.register(InterruptForwarder(session.config))
+
+
 def _is_hunt_only(config: pytest.Config) -> bool:
     named = config.args_source is pytest.Config.ArgsSource.ARGS
     return bool(config.stash[_HUNTS_KEY]) and not named
@@ -222,6 +243,9 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile 
         from wavetank.plugin.items import TraceFile
 
         collected: TraceFile = TraceFile.from_parent(parent, path=file_path)
+        if escape_output(collected.nodeid) != collected.nodeid or "\n" in collected.nodeid:
+            nodeid = quote(os.fsencode(collected.nodeid))  # pytest prints an ID as it is
+            collected = TraceFile.from_parent(parent, path=file_path, nodeid=nodeid)
         return collected
     return None
 
@@ -257,7 +281,6 @@ def pytest_collection_modifyitems(
     if not config.stash[_HUNTS_KEY]:
         return
     from wavetank.plugin.items import HuntItem
-    from wavetank.plugin.options import trace_folder_of
 
     hunts: list[pytest.Item] = [
         HuntItem.from_parent(
@@ -280,7 +303,6 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
     from wavetank.core.support.extras import require_package
-    from wavetank.plugin.options import trace_folder_of
 
     require_package("tank_cluster", "h11")
     from wavetank.programs.serve import serving
@@ -318,6 +340,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         ),
         job_settings(_job_settings(item.config)),
         showing_test_progress(lambda: progress_of(item)),
+        keeping_failures(item),
     ):
         return (yield)
 
@@ -329,7 +352,10 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
         from wavetank.plugin.real import use_real_components
 
         use_real_components(item)
-    yield
+    if claims := sys.modules.get("wavetank.stateful.options.claims"):
+        claims.unchecked_claims.clear()
+    with skipping_if_worker_is_interrupted(item):
+        yield
     if statistics := sys.modules.get("wavetank.stateful.statistics"):
         if simulations := sys.modules.get("wavetank.plugin.simulations"):
             simulations.finish_simulations(item)
@@ -342,6 +368,8 @@ def pytest_runtest_makereport(
 ) -> Generator[None, Any, Any]:
     """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
+    if call.when == "setup" and is_simulation_test(item):
+        report.wavetank_pid = os.getpid()  # for the InterruptForwarder
     if call.when == "call" and (statistics := sys.modules.get("wavetank.stateful.statistics")):
         for totals in statistics.pop_totals():
             if totals.runs:
@@ -354,6 +382,10 @@ def pytest_runtest_makereport(
         from wavetank.plugin.violations import report_violations
 
         report_violations(item, call.excinfo.value, report)
+    merging = sys.modules.get("wavetank.manifests.fixes.merging")
+    if merging and (fixes := merging.pop_fixes()) and report.failed:
+        setattr(report, FIXES_ATTRIBUTE, fixes)
+    stop_if_interrupted(item, report)
     return report
 
 
@@ -387,8 +419,7 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         terminalreporter.section("wavetank")
     for line in lines:
         terminalreporter.write_line(line)
-    # In CI, the short summary that follows repeats a whole report. A diff must appear only once,
-    # so that the output can be given to `patch`.
+    # In CI, the short summary that follows repeats a whole report. Its cause is enough there.
     for report in terminalreporter.stats.get("failed", ()):
         text = report.longrepr
         if isinstance(text, str) and "\n  Fix:\n" in text:

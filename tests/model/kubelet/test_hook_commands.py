@@ -51,6 +51,7 @@ SEQUENTIAL_SCRIPTS = {
     "sleep ${UNSET:-5} ${DELAY:-5} ${EMPTY:-${UNSET-1}} ${EMPTY-7}": 16,
     ": ${UNSET:=6}; sleep $UNSET ${DELAY:+1}": 7,
     "sleep $((DELAY * 2 + (7 - $DELAY) / 2))": 19,
+    "A=$(false) || sleep $((A + 2))": 2,
     "DELAY=3; sleep $DELAY": 3,
     "DELAY=3 sleep $DELAY; sleep $DELAY": 20,
     "(DELAY=3); sleep $DELAY": 10,
@@ -88,6 +89,7 @@ SEQUENTIAL_COMMANDS = [
         (["sleep 10"], 0),
         (["/bin/sh -c", "sleep 10"], 0),
         (["/bin/busybox", "sleep", "10"], 10),
+        (["timeout", "-s", "KILL", "2", "sleep", "10"], 2),
         (["timeout", "4", "sleep", "infinity"], 4),
         (["sh", "-c", "sleep 10 >/dev/null 2>&1 &"], 0),
         (["sh", "-c", "sleep 10 &>/dev/null"], 0),
@@ -133,6 +135,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
         ("/app/drain.sh", 0, "drain.sh"),
         ("sh /app/drain.sh", 0, "/app/drain.sh"),
         ("nginx -s quit && sleep 10", 10, "nginx"),
+        ("gosu app sh -c 'sleep 10'", 10, "gosu"),
         ("drain || sleep 10", 0, "drain"),
         ("sleep 3; while pgrep nginx; do sleep 5; done", 3, "pgrep"),
         ("until drained; do sleep 5; done", 0, "drained"),
@@ -140,7 +143,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
         ("if busy; then sleep 20; else sleep 15; fi", 15, "busy"),
         ("[ -f /tmp/skip ] && exit; sleep 10", 0, "a test"),
         ("sleep $FROM_THE_IMAGE", 0, "the duration of a sleep"),
-        ("sleep $(cat /etc/delay)", 0, "the duration of a sleep"),
+        ("N=$(cat /etc/delay); sleep 1", 1, "cat"),
         ("sleep $((1 / 0))", 0, "the duration of a sleep"),
         ("case $A in a) sleep 9;; esac; sleep 2", 2, "case"),
         ("sleep 2\nsleep 10; echo 'unclosed", 2, "the script's syntax"),
@@ -152,7 +155,7 @@ def test_real_shells_sleep_as_long(shell, tmp_path):
 def test_what_cannot_be_read_is_named_and_adds_no_time(script, seconds, unread):
     time = read_hook(with_hook(["sh", "-c", script]), PRE_STOP)
     assert time.seconds == seconds
-    assert unread in time.unread
+    assert time.unread == (unread,)
 
 
 @pytest.mark.parametrize(("script", "seconds"), [("drain", 7), ("touch /tmp/stop", 0)])

@@ -5,16 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
-from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
 from wavetank.model.api.volume_binding import (
     BETA_STORAGE_CLASS_ANNOTATION,
     DEFAULT_CLASS_ANNOTATION,
+    is_default_class,
     storage_class_name_of,
 )
 from wavetank.model.frozen_map import FrozenMap
@@ -23,6 +26,9 @@ from wavetank.model.kubelet.status_manager import readiness_gate_types
 
 PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""
+
+PLACEHOLDER_ANNOTATION = "wavetank.dev/assumed"
+"""Marks a StorageClass, claim or volume that stands for one which the input lacks."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
     ObjectMeta(
@@ -36,15 +42,23 @@ DEFAULT_STORAGE_CLASS = StorageClass(
 def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     """Generate the StorageClasses that claims name and the input lacks.
 
-    Generate none if the input has no volume or class, since storage is then not simulated. Also
-    generate none if it has nodes, since it then describes the whole cluster. The class of a given
-    volume has no provisioner, unless that volume has a CSI driver.
+    Generate none if the input has no volume or class, or if it has nodes. A default cluster then
+    assumes them (``assumed_storage.py``).
     """
-    volumes = manifests.of_kind("PersistentVolume")
-    classes = manifests.of_kind("StorageClass")
-    if manifests.of_kind("Node") or not (volumes or classes):
+    has_storage = manifests.of_kind("PersistentVolume") or manifests.of_kind("StorageClass")
+    if manifests.of_kind("Node") or not has_storage:
         return ()
-    claims = manifests.of_kind("PersistentVolumeClaim")
+    return missing_storage_classes(manifests, manifests.of_kind("PersistentVolumeClaim"))
+
+
+def missing_storage_classes(
+    manifests: Manifests, claims: Sequence[PersistentVolumeClaim]
+) -> tuple[StorageClass, ...]:
+    """Return a placeholder for each missing class of these claims, and of the claim templates.
+
+    The class of a given volume has no provisioner, unless that volume has a CSI driver.
+    """
+    volumes, classes = manifests.of_kind("PersistentVolume"), manifests.of_kind("StorageClass")
     wanted = {
         storage_class_name_of(each) for each in claims if not each.spec.rest.get("volumeName")
     }
@@ -56,16 +70,24 @@ def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
                     BETA_STORAGE_CLASS_ANNOTATION, (claim.get("spec") or {}).get("storageClassName")
                 )
             )
-    has_default = any(
-        each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
-    )
     manual = {storage_class_name_of(each) for each in volumes if "csi" not in each.spec.rest}
     present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
     generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
-    if None in wanted and not has_default:
+    if None in wanted and not any(map(is_default_class, classes)):
         generated.append(DEFAULT_STORAGE_CLASS)
-    return tuple(generated)
+    return tuple(map(as_placeholder, generated))
+
+
+def as_placeholder(obj: Any) -> Any:
+    """Return a StorageClass, claim or volume with the mark that it is assumed."""
+    annotations = obj.metadata.annotations.set(PLACEHOLDER_ANNOTATION, "true")
+    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
+
+
+def is_placeholder(obj: Any) -> bool:
+    """Return whether the object is an assumed StorageClass, claim or volume."""
+    return obj is not None and PLACEHOLDER_ANNOTATION in obj.metadata.annotations
 
 
 KIND_BY_CLASS_NAME_FIELD = {

@@ -1,14 +1,14 @@
-"""The ranges of start-up, shutdown, a Job's run and the propagation of endpoints.
+"""The ranges of a container's creation, start-up and shutdown, a Job's run and routing delays.
 
 A range comes from the ``durations`` option, or else from the cluster's objects, or is a default.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.api.meta import controller_of, key_of
@@ -17,12 +17,46 @@ from wavetank.model.cluster.config import MAX_ENDPOINT_LAG, KubeConfig
 from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.durations import startup_limits
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, Durations
+from wavetank.model.kubelet.durations import (
+    MAX_CREATION_SECONDS,
+    USUAL_CREATION_SECONDS,
+    startup_limits,
+)
+from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.machines.behaviour import (
+    ANY_WORKLOAD,
+    PROBE_PHASES,
+    USUAL_PHASE,
+    Behaviour,
+    Durations,
+)
+from wavetank.model.services.load_balancer import (
+    MAX_HEALTH_CHECK_SECONDS,
+    MIN_HEALTH_CHECK_SECONDS,
+    has_load_balancer,
+)
 
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
+LOAD_BALANCER, CREATION = "load_balancer", "creation"
 
-DEFAULT_MAX_SECONDS = {STARTUP: 30, SHUTDOWN: 30, RUN: 900, ENDPOINTS: DEFAULT_ENDPOINT_LAG}
+PROBE_PHASE = "probe_phase"
+"""Varies like a duration. Its values are positions in ``PROBE_PHASES``: 0 is early and 1 late."""
+
+KUBELET_DURATIONS = (CREATION, PROBE_PHASE)
+"""The durations that apply to any pod, even if its image has a ``Behaviour``."""
+
+CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER)
+"""The durations that belong to no workload."""
+
+DEFAULT_MAX_SECONDS = {
+    STARTUP: 30,
+    SHUTDOWN: 30,
+    RUN: 900,
+    ENDPOINTS: DEFAULT_ENDPOINT_LAG,
+    LOAD_BALANCER: MAX_HEALTH_CHECK_SECONDS,
+    CREATION: MAX_CREATION_SECONDS,
+    PROBE_PHASE: 1,
+}
 """The upper end of each default range. The lower end is 0."""
 
 MAX_SECONDS = 7 * 86_400
@@ -58,13 +92,18 @@ class DurationRanges:
     - ``endpoints``: the range of propagation, or None if there is no Service.
     - ``scripted``: the workloads whose ranges apply only once they run an image without a
       ``Behaviour``.
+    - ``load_balancer``: the range of its health checks, or None if no Service has one.
     - ``settings``: the declared :data:`SETTINGS`, with the keys of ``by_workload``.
+    - ``containers``: the names of the containers of each workload that has several. Each has its
+      own start-up and shutdown within the workload's ranges, under ``namespace/workload/name``.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
     endpoints: Range | None
     scripted: tuple[str, ...] = ()
+    load_balancer: Range | None = None
     settings: Mapping[str, Mapping[str, Any]] = field(factory=dict, kw_only=True)
+    containers: Mapping[str, tuple[str, ...]] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -72,11 +111,18 @@ class DurationRanges:
             yield from ((key, name, each) for name, each in own.items())
         if self.endpoints is not None:
             yield ANY_WORKLOAD, ENDPOINTS, self.endpoints
+        if self.load_balancer is not None:
+            yield ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer
 
-    def setting(self, key: str, name: str) -> Any:
-        """Return what is declared for a workload, or else for all of them, or else None."""
+    def keys_of(self, key: str, name: str) -> list[str]:
+        """Return the keys of a workload's containers if they each have a duration, or its own."""
+        names = self.containers.get(key, ()) if name in (STARTUP, SHUTDOWN) else ()
+        return [f"{key}/{each}" for each in names] or [key]
+
+    def setting(self, key: str, name: str, default: Any = None) -> Any:
+        """Return what is declared for a workload, or else for all of them, or else ``default``."""
         shared = self.settings.get(ANY_WORKLOAD, {})
-        return self.settings.get(key, {}).get(name, shared.get(name))
+        return self.settings.get(key, {}).get(name, shared.get(name, default))
 
     def varying(self) -> tuple[str, ...]:
         """Return the names of the durations whose range has more than one value."""
@@ -84,42 +130,82 @@ class DurationRanges:
         return tuple(name for name in DEFAULT_MAX_SECONDS if name in found)
 
     def config_fields(
-        self, pick: Callable[[str, str, Range], int], *, is_varied: bool
+        self,
+        pick: Callable[[str, str, Range], int],
+        *,
+        is_varied: bool,
+        accepts: bool | None = None,
     ) -> dict[str, Any]:
         """Return the ``KubeConfig`` fields for the seconds of ``pick(key, name, range)``.
 
         Probes' delays count if the durations are varied in this run, or a start-up is declared.
+        ``accepts`` stands in for an undeclared ``accepts_after_sigterm``.
         """
+        phases = self.by_workload[ANY_WORKLOAD].get(PROBE_PHASE, Range(0, 0))
         durations = {
             key: Durations(
-                **{name: pick(key, name, each) for name, each in own.items()},
+                **{
+                    name: max(pick(part, name, each) for part in self.keys_of(key, name))
+                    for name, each in own.items()
+                    if name != PROBE_PHASE
+                },
+                containers=self._quicker_containers(key, pick),
+                probe_phase=PROBE_PHASES[pick(key, PROBE_PHASE, own.get(PROBE_PHASE, phases))],
                 fits_probes=STARTUP in own and not own[STARTUP].is_declared,
                 obeys_probe_delays=STARTUP in own and (is_varied or own[STARTUP].is_declared),
-                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM),
+                accepts_after_sigterm=self.setting(key, ACCEPTS_AFTER_SIGTERM, accepts),
             )
             for key, own in self.by_workload.items()
         }
         takes_time = any(
-            each.startup or each.shutdown or each.run or each.obeys_probe_delays
+            evolve(each, fits_probes=False, accepts_after_sigterm=None) != Durations()
             for each in durations.values()
         )
         lag = self.endpoints and pick(ANY_WORKLOAD, ENDPOINTS, self.endpoints)
         fields: dict[str, Any] = {"durations": FrozenMap(durations)} if takes_time else {}
+        if (checks := self.load_balancer) and (most := pick(ANY_WORKLOAD, LOAD_BALANCER, checks)):
+            # A short delay is the worst for a Service with no ready pod, so a run has both ends.
+            least = checks.least if checks.is_declared else MIN_HEALTH_CHECK_SECONDS
+            fields["load_balancer_lag"] = (min(least, most), most)
         return fields | ({"endpoint_lag": lag} if lag else {})
 
-    def describe(self, show: Callable[[str, str, Range], str]) -> Iterator[str]:
+    def _quicker_containers(
+        self, key: str, pick: Callable[[str, str, Range], int]
+    ) -> FrozenMap[str, tuple[int, int]]:
+        own = self.by_workload[key]
+        seconds = {
+            name: tuple(pick(f"{key}/{name}", each, own[each]) for each in (STARTUP, SHUTDOWN))
+            for name in self.containers.get(key, ())
+        }
+        slowest = tuple(map(max, zip(*seconds.values(), strict=True)))
+        return FrozenMap({name: (a, b) for name, (a, b) in seconds.items() if (a, b) != slowest})
+
+    def describe(self, show: Callable[[str, str, Range], Range]) -> Iterator[str]:
         """Yield a phrase for each duration, such as ``start-up 0 to 30 s (web 60 s)``."""
+
+        def shown(name: str) -> dict[str, Range]:
+            found: dict[str, Range] = {}
+            for key, own in self._of_present_workloads().items():
+                parts = {
+                    e: show(e, name, own[name]) for e in self.keys_of(key, name) if name in own
+                }
+                found |= {key: min(parts.values())} if len(set(parts.values())) == 1 else parts
+            return found
+
+        def is_above_zero(name: str) -> bool:
+            return any(each.most for each in shown(name).values())
+
         titles = {STARTUP: "start-up", SHUTDOWN: "shutdown", RUN: "a Job's run"}
         for name, title in titles.items():
-            groups: dict[str, list[str]] = {}
-            for key, own in self._of_present_workloads().items():
-                if name in own:
-                    groups.setdefault(show(key, name, own[name]), []).append(short_name(key))
-            if ordered := sorted(groups.items(), key=lambda each: -len(each[1])):
-                others = "; ".join(f"{', '.join(names)} {text}" for text, names in ordered[1:])
-                yield f"{title} {ordered[0][0]}{f' ({others})' if others else ''}"
+            yield from _phrase(title, shown(name))
         if self.endpoints is not None:
             yield f"endpoint propagation {show(ANY_WORKLOAD, ENDPOINTS, self.endpoints)}"
+        if self.load_balancer is not None:
+            yield f"load balancer {show(ANY_WORKLOAD, LOAD_BALANCER, self.load_balancer)}"
+        if is_above_zero(CREATION):
+            yield from _phrase("container creation", shown(CREATION))
+        if is_above_zero(PROBE_PHASE) or is_above_zero(STARTUP) or self.scripted:
+            yield from _phrase("probe phase", shown(PROBE_PHASE), _phase_names)
         if names := ", ".join(map(short_name, self.scripted)):
             yield f"except that a Behaviour decides for the first image of {names}"
 
@@ -134,28 +220,60 @@ class DurationRanges:
         return present | {ANY_WORKLOAD: later} if present else self.by_workload
 
 
+def _phrase(
+    title: str, ranges: Mapping[str, Range], text_of: Callable[[Range], str] = str
+) -> Iterator[str]:
+    """Yield the most common range, with the workloads that have another; nothing for no ranges."""
+    groups: dict[str, list[str]] = {}
+    for key, each in ranges.items():
+        groups.setdefault(text_of(each), []).append(short_name(key))
+    if ordered := sorted(groups.items(), key=lambda each: -len(each[1])):
+        others = "; ".join(f"{', '.join(names)} {text}" for text, names in ordered[1:])
+        yield f"{title} {ordered[0][0]}{f' ({others})' if others else ''}"
+
+
+def _phase_names(phases: Range) -> str:
+    return " and ".join(PROBE_PHASES[phases.least : phases.most + 1])
+
+
 def short_name(key: str) -> str:
     """Return a workload's key without the default namespace."""
     return key.removeprefix("default/")
 
 
 def duration_ranges(
-    config: KubeConfig, option: Any, observed: Mapping[str, int] = FrozenMap()
+    config: KubeConfig,
+    option: Any,
+    observed: Mapping[str, int] = FrozenMap(),
+    *,
+    is_plain: bool = False,
 ) -> DurationRanges:
     """Return a cluster's ranges, given the ``durations`` option. Raises ``BadInput``.
 
-    ``observed`` has the longest start-up that a dump shows for each workload.
+    ``observed`` has the longest start-up that a dump shows for each workload. A plain test that
+    declares any time has the usual creation and probe phase, since it cannot try their ranges.
     """
     objects = (*(config.running or () if config.is_imported else config.objects), *config.edits)
     # Workloads of different kinds may have the same key, and then share their ranges.
     workloads: dict[str, dict[str, Any]] = {}
+    probed = set()
     for each in objects:
         if each.kind in _WORKLOAD_KINDS and not _is_owned_by_workload(each):
             workloads.setdefault(key_of(each), {}).setdefault(each.kind, each)
-    declared, endpoints = _parse_option(option, workloads)
+            probed |= {key_of(each)} if _has_probes(each) else set()
+    declared, of_cluster = _parse_option(option, workloads)
+    endpoints, load_balancer = map(of_cluster.get, CLUSTER_DURATIONS)
     settings = _parse_settings(option, workloads)
     shared = declared.get(ANY_WORKLOAD, {})
-    defaults = {name: Range(0, DEFAULT_MAX_SECONDS[name]) for name in (STARTUP, SHUTDOWN, RUN)}
+    defaults = {
+        name: Range(0, DEFAULT_MAX_SECONDS[name])
+        for name in DEFAULT_MAX_SECONDS
+        if name not in CLUSTER_DURATIONS
+    }
+    if is_plain and _declares_time(config, (of_cluster, *declared.values())):
+        usual = PROBE_PHASES.index(USUAL_PHASE)
+        defaults[CREATION] = Range(USUAL_CREATION_SECONDS, USUAL_CREATION_SECONDS)
+        defaults[PROBE_PHASE] = Range(usual, usual)
     ranges = {ANY_WORKLOAD: defaults | shared}
     scripted = []
     for key, by_kind in sorted(workloads.items()):
@@ -170,17 +288,65 @@ def duration_ranges(
                 f"durations: the image of {short_name(key)} has a Behaviour; "
                 f"set {ACCEPTS_AFTER_SIGTERM} there"
             )
-        for name in declared.get(key, {}).keys() - (() if is_scripted else own.keys()):
+        for name in declared.get(key, {}).keys() - {
+            *KUBELET_DURATIONS,
+            *(() if is_scripted else own),
+        }:
             why = f"it is a {workload.kind}" if own else "its readiness depends on its other pods"
             why = "its image has a Behaviour; set the duration there" if is_scripted else why
             raise BadInput(f"durations: {short_name(key)} takes no {name!r}, because {why}")
+        own |= {
+            name: defaults[name] for name in (KUBELET_DURATIONS if key in probed else (CREATION,))
+        }
         ranges[key] = own | {name: shared[name] for name in shared if name in own}
         ranges[key] |= declared.get(key, {})
     if endpoints is None and config.endpoint_lag is not None:
         endpoints = Range(config.endpoint_lag, config.endpoint_lag, is_declared=True)
     if endpoints is None and any(each.kind == "Service" for each in objects):
         endpoints = Range(0, DEFAULT_MAX_SECONDS[ENDPOINTS])
-    return DurationRanges(ranges, endpoints, tuple(scripted), settings=settings)
+    if load_balancer is None and config.load_balancer_lag is not None:
+        load_balancer = Range(*config.load_balancer_lag, is_declared=True)
+    if load_balancer is None and any(map(has_load_balancer, objects)):
+        # Only a test that lets endpoint changes take no time has an instant load balancer.
+        is_timed = endpoints and endpoints.is_declared and endpoints.most
+        load_balancer = Range(MIN_HEALTH_CHECK_SECONDS if is_timed else 0, MAX_HEALTH_CHECK_SECONDS)
+    containers = {
+        key: names
+        for key, by_kind in workloads.items()
+        if STARTUP in ranges[key] and len(names := _server_names(config, by_kind.values())) > 1
+    }
+    return DurationRanges(
+        ranges, endpoints, tuple(scripted), load_balancer, settings=settings, containers=containers
+    )
+
+
+def _server_names(config: KubeConfig, workloads: Iterable[Any]) -> tuple[str, ...]:
+    """Return the names of the containers that keep running and have no ``Behaviour``."""
+    names: dict[str, None] = {}
+    for spec in map(_pod_spec, workloads):
+        sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
+        own = (e.name for e in (*spec.containers, *sidecars) if e.image not in config.behaviours)
+        names |= dict.fromkeys(own)
+    return tuple(names)
+
+
+def _declares_time(config: KubeConfig, declared: Iterable[Mapping[str, Range]]) -> bool:
+    """Return whether the option, the configuration or a behaviour lets something take time."""
+    in_option = any(each.most for own in declared for each in own.values())
+    in_config = config.endpoint_lag or any(map(_takes_time, config.behaviours.values()))
+    return in_option or bool(in_config and not config.durations)
+
+
+def _takes_time(behaviour: Behaviour) -> bool:
+    moments = behaviour.hangs_after, behaviour.closes_after, behaviour.ends_after
+    seconds = behaviour.opens_after, behaviour.answers_in, behaviour.hook_takes
+    return any((*moments, *seconds)) or behaviour.stops_in != 0
+
+
+def _has_probes(workload: Any) -> bool:
+    spec = _pod_spec(workload)
+    containers = (*spec.init_containers, *spec.containers)
+    return any(c.readiness_probe or c.liveness_probe or startup_probe(c) for c in containers)
 
 
 def _is_owned_by_workload(obj: Any) -> bool:
@@ -229,24 +395,25 @@ def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> 
     if workload.kind in ("Job", "CronJob") and (job := _job_spec(workload)).active_deadline_seconds:
         waves = -(-(job.completions or 1) // (job.parallelism or 1))
         deadlines.append(job.active_deadline_seconds // waves)
-    run = min((DEFAULT_MAX_SECONDS[RUN], *(max(n - 1, 0) for n in deadlines if n is not None)))
+    margin = 1 + MAX_CREATION_SECONDS + len(spec.init_containers)
+    run = min((DEFAULT_MAX_SECONDS[RUN], *(max(n - margin, 0) for n in deadlines if n is not None)))
     return {RUN: Range(0, run), SHUTDOWN: Range(0, shutdown)}
 
 
 def _parse_option(
     option: Any, workloads: Mapping[str, Any]
-) -> tuple[dict[str, dict[str, Range]], Range | None]:
-    """Return the declared ranges by workload, and that of the endpoints."""
+) -> tuple[dict[str, dict[str, Range]], dict[str, Range]]:
+    """Return the declared ranges by workload, and those of the cluster."""
     if not isinstance(option, Mapping):
         raise BadInput(f"durations: expected a dict such as {_EXAMPLE}, found {option!r:.60}")
     declared: dict[str, dict[str, Range]] = {}
-    endpoints = None
+    of_cluster = {}
     for name, value in _without_settings(option):
         if isinstance(value, Mapping):
             own = declared.setdefault(_workload_key(name, workloads), {})
             own |= {key: _parse_range(key, n, f"{name}: ") for key, n in _without_settings(value)}
-        elif name == ENDPOINTS:
-            endpoints = _parse_range(name, value)
+        elif name in CLUSTER_DURATIONS:
+            of_cluster[name] = _parse_range(name, value)
         elif name in DEFAULT_MAX_SECONDS:
             declared.setdefault(ANY_WORKLOAD, {})[name] = _parse_range(name, value)
         else:
@@ -254,7 +421,7 @@ def _parse_option(
                 f"durations: {name}: expected a dict of durations, as in {_EXAMPLE}"
                 f"{did_you_mean(str(name), OPTION_ENTRIES)}"
             )
-    return declared, endpoints
+    return declared, of_cluster
 
 
 def _without_settings(entries: Mapping[Any, Any]) -> Iterator[tuple[Any, Any]]:
@@ -293,16 +460,25 @@ def _workload_key(name: Any, workloads: Mapping[str, Any]) -> str:
 
 
 def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
-    if workload and name == ENDPOINTS:
-        raise BadInput(f"durations: {workload}endpoints apply to the cluster, as in {_EXAMPLE}")
+    if workload and name in CLUSTER_DURATIONS:
+        verb = "apply" if name == ENDPOINTS else "applies"
+        raise BadInput(f"durations: {workload}{name} {verb} to the cluster, as in {_EXAMPLE}")
     if name not in DEFAULT_MAX_SECONDS:
         raise BadInput(
             f"durations: {workload}unknown duration {name!r}"
-            f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected startup, shutdown or run"
+            f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected creation, startup, "
+            "shutdown or run"
         )
+    if name == PROBE_PHASE:
+        if value not in PROBE_PHASES:
+            expected = ", ".join(map(repr, PROBE_PHASES))
+            raise BadInput(
+                f"durations: {workload}{name}: expected one of {expected}, found {value!r:.60}"
+            )
+        value = PROBE_PHASES.index(value)
     ends = tuple(value) if isinstance(value, tuple | list) else (value, value)
     is_pair = len(ends) == 2 and all(type(each) is int for each in ends)
-    limit = MAX_ENDPOINT_LAG if name == ENDPOINTS else MAX_SECONDS
+    limit = MAX_ENDPOINT_LAG if name in CLUSTER_DURATIONS else MAX_SECONDS
     if not is_pair or not 0 <= ends[0] <= ends[1] <= limit:
         raise BadInput(
             f"durations: {workload}{name}: expected whole seconds up to {limit:,}, or a "

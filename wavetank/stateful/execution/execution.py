@@ -24,6 +24,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
+from wavetank.manifests.inventory.unmodelled import Unmodelled
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.availability import AvailabilityMeter
@@ -34,12 +35,14 @@ from wavetank.stateful.execution.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.options.claims import instance_claims
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
     UserInvariantChecker,
     invariant_that_raised,
 )
+from wavetank.stateful.support.pass_warnings import Gaps
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -106,11 +109,13 @@ class KubectlCallStats:
     - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
       number that had nothing to change.
     - ``rejected``: how often each other one was rejected, by its message.
+    - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
     """
 
     accepted: int = 0
     unchanged: int = 0
     rejected: Counter[str] = field(factory=Counter)
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
     @property
     def are_all_rejected(self) -> bool:
@@ -122,6 +127,7 @@ class KubectlCallStats:
         self.accepted += other.accepted
         self.unchanged += other.unchanged
         self.rejected += other.rejected
+        self.unmodelled |= other.unmodelled
 
     def describe_rejections(self) -> str:
         """Return the reason for failing a test all of whose requests were rejected."""
@@ -144,9 +150,14 @@ class Execution(Generic[W]):
     - ``first_action``: the number of actions before the script, once that has begun.
     - ``running``: the name of the user's rule or invariant that a failure would belong to.
     - ``opening``: the actions to take before the first built-in rule.
+    - ``case_opening``: the key and header of its test case, if it has drawn them at its start.
     - ``schedule``: the fair schedule, which only a Kubernetes machine has.
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
+    - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
+    - ``steps_before_read``: its length when the user's code last looked at the cluster.
+    - ``gaps``: the user's calls that had no effect, and those that had one.
+    - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
 
     def __init__(
@@ -167,6 +178,7 @@ class Execution(Generic[W]):
         self.first_action: int | None = None
         self.running, self.checks_model = "", False
         self.opening: tuple[Action, ...] = ()
+        self.case_opening: tuple[bytes, bytes | None] | None = None
         self.own_invariants = UserInvariantChecker(
             self.definitions.invariants, self.definitions.deadlines, self._model_time
         )
@@ -179,7 +191,10 @@ class Execution(Generic[W]):
         self.kubectl_calls, self.failed_waits = KubectlCallStats(), Counter[str]()
         self.steps_before_recovery: int | None = None
         self.unrecovered = ""
-        self.random_waits = 0
+        self.gaps: Gaps = {}
+        self.has_seen_blocked_drain = False
+        self.random_waits = self.steps_before_read = 0
+        self.steps_before_claim: int | None = None
         self.meter: AvailabilityMeter | None = None
 
     # Simulated time.
@@ -222,6 +237,13 @@ class Execution(Generic[W]):
         self.end_construction()
         if self.first_action is None:
             self.first_action = len(self.run.actions)
+            self._add_instance_claims()
+
+    def _add_instance_claims(self) -> None:
+        known = {each.function.__name__ for each in self.own_invariants.invariants}
+        for name, claim in instance_claims(self.machine):
+            if name not in known:
+                self.own_invariants.add(claim.as_invariant(name, type(self.machine)), claim.within)
 
     def advance(self, action: Action, *, as_is: bool = False) -> None:
         """Take an enabled action as one entry of the script, or as a part of the present call.
@@ -294,8 +316,13 @@ class Execution(Generic[W]):
         """Whether a rule of the user's is running, or ``teardown`` has begun."""
         return self.phase is RunPhase.IN_RULE or self.phase >= RunPhase.TEARDOWN
 
+    def note_read(self) -> None:
+        """Record that the user's code looks at the present state."""
+        self.steps_before_read = len(self.run.actions)
+
     def needs_whole_cluster(self, reason: str) -> None:
         """Record that the user's code depends on every object. This ends a run on a slice."""
+        self.note_read()
         if self.setup.watcher is not None:
             self.setup.watcher.note_everything(reason)
 
@@ -309,7 +336,9 @@ class Execution(Generic[W]):
             return function(self.machine, **arguments)
         finally:
             self.phase = RunPhase.BETWEEN_RULES
-            self._uninitialized.discard(call.rule)
+            if call.rule in self._uninitialized:
+                self._uninitialized.remove(call.rule)
+                self._add_instance_claims()
             self.spans.append(EntryActionSpan(call, start, len(self.run.actions)))
 
     def tear_down(self) -> None:
@@ -385,6 +414,7 @@ class Execution(Generic[W]):
         finally:
             self._checks = status if status is CheckStatus.PAUSED else CheckStatus.STALE
             self.own_invariants.false_since.clear()
+            self.steps_before_claim = len(self.run.actions)
 
     def end_timeline(self, error: BaseException | None) -> MachineFailure | None:
         """Return the failure of a timeline that ended with this error, or with none.

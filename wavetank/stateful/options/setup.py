@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
@@ -13,7 +14,7 @@ from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.core.extensions import load_extensions
+from wavetank.core.extensions import load_extensions, user_invariants_for
 from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
@@ -21,6 +22,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.fix_limit import fix_seconds_given
+from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.jobs import jobs_given
 from wavetank.core.variants.convergence import MAX_ROUNDS, NotConverged, pending_work
 from wavetank.core.variants.restrictions import (
@@ -34,7 +36,10 @@ from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import declared_invariants
+from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
+from wavetank.manifests.inventory.default_cluster import default_cluster_fields
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster, resolve_quorums
+from wavetank.manifests.inventory.unmodelled import Unmodelled, find_unmodelled
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Row
@@ -54,6 +59,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -94,6 +100,7 @@ class MachineSetup:
       what chooses among the possible disturbances.
     - ``selected``: the invariants that the options select, whether ``start`` checks them or not.
     - ``defers_built_ins``: whether ``start`` checks the user's alone, in a test of an application.
+    - ``unmodelled``: the ignored fields and unread hooks of the initial objects.
     """
 
     start: Run[Any]
@@ -112,14 +119,18 @@ class MachineSetup:
     select: Callable[[list[Action]], list[Action]] | None = None
     selected: SelectedInvariants | None = None
     defers_built_ins: bool = False
+    unmodelled: frozenset[Unmodelled] = frozenset()
 
 
-def load_machine_setup(machine: Any) -> MachineSetup:
-    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+def load_machine_setup(machine: Any, *, default_cluster: bool = True) -> MachineSetup:
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
+
+    ``default_cluster`` is false only to replay a trace that was saved without that field.
+    """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine)
+        return _build_machine_setup(machine, default_cluster)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -131,10 +142,11 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any) -> MachineSetup:
+def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
     load_extensions()
-    doubts = (*check_class(machine), *describe_shadowed(machine))
     own = definitions_of(machine)
+    has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
+    doubts = (*check_class(machine, has_checks=has_checks), *describe_shadowed(machine))
     modules = {each.__module__ for each in machine.__mro__}
     check_invariants(each for each in declared_invariants() if each.check.__module__ in modules)
     model = model_named(machine.model)
@@ -143,8 +155,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         raise BadInput(f"defect {defect.id} is in the {defect.model} model, not in {model.name}")
     config = machine.config
     if config is None:
-        is_prepared = defect is not None and defect.model == model.name and defect.config
-        config = defect.config if defect and is_prepared else model.config()
+        has_config = defect is not None and defect.model == model.name and defect.config
+        config = defect.config if defect and has_config else model.config()
     if not isinstance(config, model.config):
         raise BadInput(f"config: expected a {model.config.__name__}, found {config!r:.60}")
     has_cluster = cluster_config(config) is not None
@@ -158,11 +170,18 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:
             raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
-        config, notes, sources = _with_manifests(config, manifest_paths(machine, manifests))
+        config, notes, sources = _with_manifests(
+            machine, config, manifest_paths(machine, manifests)
+        )
     config = with_behaviours(config, read_option(machine, "behaviours", {}))
     cluster, quorums = cluster_config(config), read_option(machine, "quorums")
     if cluster is not None and quorums:
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
+    # A defect and a generated cluster come with the components that they are about.
+    is_prepared = defect is not None and config is defect.config
+    if default_cluster and cluster and not is_prepared and not generates_clusters(machine):
+        config = with_cluster_config(config, **default_cluster_fields(cluster))
+        notes += tuple(describe_assumed_storage(cluster_config(config) or cluster))
     restrictions = Restrictions(
         cluster is not None and (machine.start_converged or cluster.adopts_running),
         machine.faults,
@@ -185,6 +204,8 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
     if machine.start_converged and not has_cluster:
         _elect_leader(model, start)
     generates = restrictions if generates_clusters(machine) else None
+    fixed = None if generates else cluster
+    objects = (*fixed.objects, *fixed.edits, *(fixed.running or ())) if fixed else ()
     has_claims = own.invariants or own.has_teardown or machine.refine
     claims = user_invariant_checker(
         start.checker, bool(has_claims), checks_the_model=defect is not None
@@ -199,6 +220,7 @@ def _build_machine_setup(machine: Any) -> MachineSetup:
         claims=start.checker if defers else claims,
         selected=selected,
         defers_built_ins=defers,
+        unmodelled=find_unmodelled(objects, objects),
     )
 
 
@@ -212,7 +234,8 @@ def _assumption_space(
         return None
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups)
+    is_plain = is_plain_test(machine)
+    return AssumptionSpace(model, config, restrict, durations, vary, warm_ups, is_plain=is_plain)
 
 
 def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
@@ -221,11 +244,20 @@ def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
     if config is None or config.real_components:
         return notes
     modules = {each.__module__ for each in machine.__mro__}
+    members = getattr(sys.modules.get(machine.__module__), "__dict__", {}).values()
+    if all(
+        getattr(e, "model", machine.model) == machine.model for e in members if isinstance(e, type)
+    ):
+        applicable = {each.name for each in user_invariants_for(start.model)}
+        for each in declared_invariants():
+            if each.module == machine.__module__ and each.name not in applicable:
+                cause = f"{each.name} is never checked: this model has no {each.component!r}"
+                warn_if_test_passes(machine, cause)
     for each in start.checker.invariants:
         if not each.module.startswith("wavetank."):
             is_own = each.module in modules or machine.user_invariants is not None
-            if is_own:
-                check_function(each.check)
+            for cause in check_function(each.check) if is_own else ():
+                warn_if_test_passes(machine, cause)
             if each.component in ("kube", "network"):
                 notes += check_process_filter(each, control_plane_of(start.state), is_own=is_own)
     return notes
@@ -330,10 +362,11 @@ def _possible_action_rules(start: Run[Any]) -> tuple[ActionRules, ActionRules, A
 
 
 def _with_manifests(
-    config: Any, paths: list[str]
+    machine: Any, config: Any, paths: list[str]
 ) -> tuple[Any, tuple[str, ...], Mapping[str, Any]]:
     """Return ``config`` with the manifests' cluster, notes on its completion, and its documents."""
-    loaded = load_machine_cluster(paths)
+    with listen_for_warnings(partial(warn_if_test_passes, machine)):
+        loaded = load_machine_cluster(paths)
     default, given = KubeConfig(), cluster_config(config)
     assert given is not None
     fields = {

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from contextvars import ContextVar
 from enum import Enum, auto
 from functools import cached_property
@@ -15,6 +15,8 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -33,6 +35,9 @@ if TYPE_CHECKING:
     from wavetank.stateful.options.generated_clusters import RunStartGenerator
     from wavetank.stateful.options.subjects import Selection
     from wavetank.stateful.phases.timelines import TimelineOutcome
+
+MAX_CHOSEN_SETUPS = 4
+"""Most set-ups with durations of single containers that are kept. Each random run has its own."""
 
 
 class CaseSource(Enum):
@@ -60,6 +65,11 @@ class CaseFailure:
     shrunk: MachineFailure = field(default=Factory(lambda self: self.found, takes_self=True))
     hypothesis_notes: list[str] = field(factory=list)
 
+    @property
+    def trace(self) -> Trace | None:
+        """The trace of the shrunk failure, once it has been reported."""
+        return getattr(self.shrunk.error, "wavetank_trace", None)
+
 
 class MachineTest:
     """One test of a ``machine`` class.
@@ -67,6 +77,7 @@ class MachineTest:
     - ``source``: why Hypothesis is running it.
     - ``timelines``: the outcome of their search, or None if it has not run.
     - ``failed_timeline``: the last timeline that failed in a test case, searched or stored.
+    - ``last_failure``: the latest failure on the whole cluster, to report after an interrupt.
     - ``availability``: the worst that the timelines have measured, if the class wants margins.
     - ``timeline_plans``: what each of Hypothesis's cases does about timelines, by its key.
     - ``starts``: the source of generated clusters, if the machine has them.
@@ -77,10 +88,12 @@ class MachineTest:
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
     """
 
-    def __init__(self, machine: type[ModelMachine[Any]]) -> None:
+    def __init__(self, machine: type[ModelMachine[Any]], *, default_cluster: bool = True) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
+        self._default_cluster = default_cluster
         self.timelines: TimelineOutcome | None = None
         self.failed_timeline: TimelineOutcome | None = None
+        self.last_failure: CaseFailure | None = None
         self.availability = WorstAvailability()
         self.timeline_plans: dict[bytes, object] = {}
         self.starts: RunStartGenerator | None = None
@@ -104,15 +117,18 @@ class MachineTest:
         if reduction is not None and reduction.scope is Scope.SLICE:
             return self.reduced_setups.sliced(reduction, assumptions)
         if assumptions != LUCKIEST and setup.assumptions is not None:
-            if assumptions not in self._other_setups:
-                self._other_setups[assumptions] = setup_under(setup, assumptions)
-            setup = self._other_setups[assumptions]
+            setup = self._other_setups.pop(assumptions, None) or setup_under(setup, assumptions)
+            self._other_setups[assumptions] = setup
+            for each in [each for each in self._other_setups if each.chosen][:-MAX_CHOSEN_SETUPS]:
+                del self._other_setups[each]
         return setup if reduction is None else self.reduced_setups.of_whole(reduction, setup)
 
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(self.machine)
+                self._setup = load_machine_setup(
+                    self.machine, default_cluster=self._default_cluster
+                )
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):
@@ -142,6 +158,11 @@ class MachineTest:
         blob = getattr(self.machine, "_hypothesis_internal_use_reproduce_failure", None)
         return blob is None and Phase.generate in wanted.phases
 
+    @property
+    def is_searching(self) -> bool:
+        """Whether the present run belongs to a search, and is not the replay of a stored case."""
+        return self.source is not CaseSource.STORED_FAILURES
+
     def note_case(self) -> None:
         """Record that Hypothesis has begun a test case."""
         self._has_generated |= not has_fixed_choices(current_build_context().data)
@@ -159,7 +180,13 @@ class MachineTest:
     def record_failure(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
         """Keep a failure whose error is about to be raised to Hypothesis."""
         own_notes = len(getattr(found.error, "__notes__", ()))
-        self._failures[id(found.error)] = CaseFailure(machine, found), own_notes
+        self.last_failure = CaseFailure(machine, found)
+        self._failures[id(found.error)] = self.last_failure, own_notes
+
+    def note_failed_timeline(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
+        """Keep a failure of the search. One on a slice may not happen on the whole cluster."""
+        if self.reduction is None or self.reduction.scope is Scope.WHOLE:
+            self.last_failure = CaseFailure(machine, found)
 
     def failures_in(self, error: BaseException) -> list[CaseFailure]:
         """Return the failures that Hypothesis has raised, with its notes taken off their errors."""
@@ -191,6 +218,14 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
         yield test
     finally:
         _RUNNING_TEST.reset(token)
+
+
+def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> AbstractContextManager[Any]:
+    """Make the instances that the block constructs a default cluster only if the trace's is one."""
+    cluster = cluster_config(trace.config)
+    if cluster is None or cluster.default_cluster:
+        return nullcontext()
+    return running(MachineTest(machine, default_cluster=False))
 
 
 def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:

@@ -9,6 +9,7 @@ from hypothesis import settings
 
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import ENDPOINTS
 from wavetank.stateful.execution.script_replay import new_template_machine
@@ -30,17 +31,21 @@ MAX_TOLERATED_LAG = 60
 def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
     """Add the durations and the placement that a failure needs to its explanation."""
     space, shrunk, outcome = test.setup().assumptions, failure.shrunk, test.failed_timeline
-    if space is None or outcome is None or outcome.failure is not failure.found:
+    if space is None:
         return
-    add_section(shrunk.error, "Margin", failure_thresholds(failure.machine, outcome, wanted))
-    if isinstance(shrunk.start, Assumptions):
-        add_section(shrunk.error, "Assumed", _assumed(space, shrunk.start, shrunk, test))
+    try:
+        if outcome is not None and outcome.failure is failure.found:
+            lines = failure_thresholds(failure.machine, outcome, wanted)
+            add_section(shrunk.error, "Margin", lines)
+    finally:  # the assumptions belong to the failure, even if the margins are interrupted
+        assumptions = shrunk.start if isinstance(shrunk.start, Assumptions) else LUCKIEST
+        add_section(shrunk.error, "Assumed", _assumed(space, assumptions, shrunk, test))
 
 
 def _assumed(
     space: AssumptionSpace, assumptions: Assumptions, failure: MachineFailure, test: MachineTest
 ) -> Iterator[str]:
-    if assumptions.longest:
+    if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
         yield f"{space.describe_durations(assumptions)}; the durations option changes these"
     if placement := space.placements.get(assumptions.placement):
         model, actions = failure.run.model, failure.run.actions
@@ -50,6 +55,16 @@ def _assumed(
         yield from placement.explain(before.state).splitlines()
 
 
+def _may_depend_on_probe_phase(run: Run[Any]) -> bool:
+    """Return whether a container with a known start-up is being restarted, or has been."""
+    machines = control_plane_of(run.state).machines.values()
+    runs = (each for m in machines for sandbox in m.pods.values() for each in sandbox.containers)
+    return any(
+        each.behaviour and each.behaviour.opens_after and (each.stopped_for or each.restarts)
+        for each in runs
+    )
+
+
 def add_pass_margins(test: MachineTest, wanted: settings) -> None:
     """Add the timelines' worst availability, and the lag that they tolerate, to the summary."""
     setup = test.setup()
@@ -57,7 +72,7 @@ def add_pass_margins(test: MachineTest, wanted: settings) -> None:
     if totals.timelines is None or setup.assumptions is None:
         totals.margins = ("not measured, because no timelines were played",)
         return
-    totals.margins = (*test.availability.describe(), *_tolerated_lag(test, wanted))
+    totals.margins += (*test.availability.describe(), *_tolerated_lag(test, wanted))
 
 
 def _tolerated_lag(test: MachineTest, wanted: settings) -> Iterator[str]:

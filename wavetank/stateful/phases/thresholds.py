@@ -11,8 +11,18 @@ from hypothesis import settings
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
-from wavetank.search.assumptions.durations import ENDPOINTS, RUN, SHUTDOWN, STARTUP, short_name
+from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
+from wavetank.search.assumptions.durations import (
+    CLUSTER_DURATIONS,
+    CREATION,
+    ENDPOINTS,
+    LOAD_BALANCER,
+    PROBE_PHASE,
+    RUN,
+    SHUTDOWN,
+    STARTUP,
+    short_name,
+)
 from wavetank.search.timelines.playback import play_timeline
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.scripts import MachineFailure
@@ -22,6 +32,7 @@ from wavetank.stateful.phases.timelines import (
     play_on_new_instance,
     play_search,
 )
+from wavetank.stateful.support.progress import show_progress
 
 MAX_SUSPECTS = 12
 """Most workloads that are tried one by one, to find the one whose duration matters."""
@@ -32,8 +43,10 @@ MAX_CORRECTIONS = 3
 _CONDITIONS = {
     STARTUP: "{} starts in under {} s",
     SHUTDOWN: "{} stops in under {} s",
+    CREATION: "the containers of {} are created in under {} s",
     RUN: "{} runs for under {} s",
     ENDPOINTS: "{}endpoint changes reach the proxies in under {} s",
+    LOAD_BALANCER: "{}the load balancer drops a node in under {} s",
 }
 
 
@@ -42,7 +55,7 @@ def with_fewest_assumptions(machine: Any, outcome: TimelineOutcome) -> TimelineO
     if (timeline := _failing_timeline(machine, outcome)) is None:
         return outcome
     for simpler in timeline.assumptions.simpler():
-        if simpler != LUCKIEST and (failure := _failure_under(machine, timeline, simpler)):
+        if failure := _failure_under(machine, timeline, simpler):
             assert outcome.failure is not None
             if failure.is_like(outcome.failure):
                 text = evolve(timeline, assumptions=simpler).to_json(failure.run.model)
@@ -66,6 +79,7 @@ def passes_up_to(passes: Callable[[int], bool], passing: int, failing: int) -> i
     """Return the last of the seconds that pass, by bisection."""
     while failing - passing > 1:
         middle = (passing + failing) // 2
+        show_progress(partial("between {} and {} s".format, passing, failing))
         passing, failing = (middle, failing) if passes(middle) else (passing, middle)
     return passing
 
@@ -81,12 +95,16 @@ def _duration_thresholds(
     for name, assumed in space.assumed_seconds(timeline.assumptions).items():
         if not max(assumed.values()) or not _passes(machine, timeline, name, 0):
             continue
-        suspects = [key for key, n in assumed.items() if n and name != ENDPOINTS][:MAX_SUSPECTS]
+        if name == PROBE_PHASE:
+            yield "this timeline passes with an early probe phase, but a probe can have any phase"
+            continue
+        is_shared = name in CLUSTER_DURATIONS
+        suspects = [key for key, n in assumed.items() if n and not is_shared][:MAX_SUSPECTS]
         key = next((k for k in suspects if _passes(machine, timeline, f"{name} {k}", 0)), None)
         duration = name if key is None else f"{name} {key}"
         most = max(assumed.values()) if key is None else assumed[key]
         limit, holds = _threshold(machine, space, timeline, duration, most, wanted)
-        subject = "" if name == ENDPOINTS else "every workload" if key is None else short_name(key)
+        subject = "" if is_shared else "every workload" if key is None else short_name(key)
         condition = _CONDITIONS[name].format(subject, limit)
         if holds:
             yield f"holds if {condition}; this run assumes {most} s"

@@ -25,6 +25,7 @@ from wavetank.core.extensions import (
 from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.disturbances import (
     NO_STEP_POSSIBLE_MESSAGE,
     is_disturbance,
@@ -57,7 +58,9 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     RuleInvocation,
 )
+from wavetank.stateful.options.claims import INSTANCE_CLAIM_PREFIX
 from wavetank.stateful.options.own_invariants import original_error
+from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.support.user_source import assert_statement_at, file_of_module
 from wavetank.stateful.traces.rule_arguments import (
@@ -93,9 +96,8 @@ def attach_trace(failure: MachineFailure, defect: str | None) -> None:
             if trace.explanation:
                 error.add_note("\n".join(format_explanation(trace)))
     steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
-    error.add_note(
-        "\n".join([f"{failure.name} fails in {format_count(len(run.actions), 'step')}:", *steps])
-    )
+    headline = f"{failure.name} fails in {format_count(len(run.actions), 'step')}:"
+    error.add_note(escape_output("\n".join([headline, *steps])))
 
 
 def add_section(error: BaseException, title: str, lines: Iterable[str]) -> None:
@@ -221,8 +223,9 @@ def repeat_failure_with_reads(failure: MachineFailure) -> tuple[Run[Any], Reads]
         return None
     # A class that needs arguments, or whose runs do not repeat, gets a trace without a cause.
     check = function or getattr(failure.machine, failure.name, None)
+    default = CLAIM_CODE_NAME if failure.name.startswith(INSTANCE_CLAIM_PREFIX) else failure.name
     with (
-        recording_reads(code_name(check, failure.name)) as reads,
+        recording_reads(code_name(check, default)) as reads,
         suppress(Exception, InvalidScript),
     ):
         again = failure.machine.replay_script(failure.script)[0]
@@ -311,7 +314,7 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     record, names = trace.machine, machine.own_names()
     assert record is not None
     is_known = trace.invariant in names or has_invariant(trace.model, trace.invariant)
-    if record.is_own_check and not is_known:
+    if record.is_own_check and not (is_known or trace.invariant.startswith(INSTANCE_CLAIM_PREFIX)):
         raise BadInput(
             f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
             "restore it, or delete the trace"
