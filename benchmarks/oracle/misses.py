@@ -40,6 +40,8 @@ def _plain_placement(_application, sample):
 
 def _plain_durations(application, sample):
     """Yield the corners at which all containers move together, or else single ends."""
+    yield replace(sample, creation=0)
+    yield replace(sample, probe_phase="early")
     if _is_shared_corner(application, sample):
         return
     names = sorted({_duration_of(key) for key in application.ranges})
@@ -84,6 +86,10 @@ def _needs(application, sample):
         yield "containers at different ends"
     elif longest := {k for k, ends in application.ranges.items() if sample.seconds[k] == ends[1]}:
         yield f"the longest {' and '.join(sorted(set(map(_duration_of, longest))))}"
+    if sample.creation:
+        yield "a slow creation"
+    if sample.probe_phase != "early":
+        yield "late probes"
     if sample.history:
         yield "a placement that history leaves"
     if sample.placement:

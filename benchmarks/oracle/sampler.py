@@ -21,6 +21,8 @@ from wavetank.model.scheduler import scheduler
 
 HEAL = "heal"
 
+MAX_CREATION_SECONDS = 4
+
 QUIET_SECONDS = 65
 """A run ends when no pod has changed for this long, which exceeds any start-up with its probes."""
 
@@ -53,6 +55,7 @@ class Sample:
       its own order of the nodes, which ``order`` seeds.
     - ``places_later``: whether that also holds for the pods that are created during the run.
     - ``history``: "", ``rollout`` or a node that was drained, before the test begins.
+    - ``creation``, ``probe_phase``: the entries of the option ``durations``, for all pods.
     """
 
     seconds: dict
@@ -61,6 +64,8 @@ class Sample:
     order: int = 0
     places_later: bool = False
     history: str = ""
+    creation: int = 0
+    probe_phase: str = "early"
 
     @classmethod
     def from_json(cls, fields):
@@ -98,6 +103,8 @@ def draw_sample(application, number):
         order=random.randrange(1000),
         places_later=random.random() < 0.5,
         history=random.choice(("rollout", "rollout", "n1", "n2")) if has_history else "",
+        creation=random.choice((0, MAX_CREATION_SECONDS, random.randint(0, MAX_CREATION_SECONDS))),
+        probe_phase=random.choice(("early", "late")),
     )
 
 
@@ -116,6 +123,7 @@ class SampledRun:
     def play(self, machine_class):
         # Every container gets a Behaviour if its durations are not 0, and is then given its own.
         durations = {"startup": 1, "shutdown": 1, "run": 1}
+        durations |= {"creation": self.sample.creation, "probe_phase": self.sample.probe_phase}
         if "endpoints" in self.sample.seconds:
             durations["endpoints"] = self.sample.seconds["endpoints"]
         attributes = {"durations": durations, "__module__": machine_class.__module__}
@@ -245,6 +253,7 @@ class SampledRun:
     def describe(self):
         """Return the lines that say what happened."""
         seconds = ", ".join(f"{key} {value} s" for key, value in self.sample.seconds.items())
+        seconds += f", creation {self.sample.creation} s, {self.sample.probe_phase} probes"
         end = f"the run ends at {self.machine.state.clock - self.began} s"
         return [seconds, *self.log, f"{end}; all pods so far: {_describe_nodes(self.nodes)}"]
 

@@ -14,7 +14,10 @@ from benchmarks.oracle.verdicts import PASSED, REFUTED, default_verdict
 DRAINED = 0
 """The seed of a Deployment whose test allows one drain."""
 
-SEEDS = (DRAINED, 1, 11, 14)
+SIDECAR = 21
+"""The seed of a Deployment whose pods are Ready before their sidecar listens."""
+
+SEEDS = (DRAINED, 1, 11, 14, SIDECAR)
 
 
 @cache
@@ -32,12 +35,11 @@ def test_the_default_test_refutes_what_the_sampler_refutes(seed):
 
 @pytest.mark.slow
 def test_the_oracle_notices_a_search_that_does_not_vary_durations():
-    application, claim = generate(DRAINED), claims_of(DRAINED)["requests"]
+    application, claim = generate(SIDECAR), claims_of(SIDECAR)["serving pods"]
     assert default_verdict(application, claim, vary=()) == (PASSED, "")
     needs, witness = explain_miss(application, claim)
-    assert needs[0] == "one disturbance"
-    assert any("longest" in each for each in needs)
-    assert any("a user drains node" in line for line in witness)
+    assert needs[:2] == ["one disturbance", "containers at different ends"]
+    assert any("a user rolls out" in line for line in witness)
     assert replay(application, claim.source, replace(claim.witness, events=())) is None
 
 
