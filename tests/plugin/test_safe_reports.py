@@ -242,3 +242,21 @@ def test_a_project_without_wavetank_keeps_its_reports(tmp_path):
     command = [sys.executable, "-m", "pytest"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert "OSError: ##[a]" in done.stdout
+
+
+PARAMETRIZED = """
+import pytest
+import wavetank.model
+
+@pytest.mark.parametrize("value", ["30d", "::1"])
+def test_a(value, record_property):
+    record_property("value", value)
+"""
+
+
+def test_ordinary_ids_and_properties_are_not_escaped(tmp_path):
+    (tmp_path / "test_a.py").write_text(PARAMETRIZED)
+    result = run_pytest_in_fork(tmp_path, "-v", "--junitxml=junit.xml")
+    result.assert_outcomes(passed=2)
+    assert "test_a[30d]" in str(result.stdout) and "test_a[::1]" in str(result.stdout)
+    assert 'value="30d"' in (tmp_path / "junit.xml").read_text()

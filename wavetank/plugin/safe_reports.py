@@ -15,6 +15,7 @@ from warnings import WarningMessage
 
 import pytest
 
+from wavetank.core.support.log_commands import escape_inline_log_commands
 from wavetank.core.support.safe_text import escape_output
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
@@ -51,16 +52,24 @@ class SafeReports:
             warning_message.message = escaped
 
     def pytest_make_parametrize_id(self, val: object) -> str | None:
-        """Escape a test's ID that is made from the name of a file, such as ``##[error].yaml``."""
+        """Escape a test's ID that is made from the name of a file, such as ``##[error].yaml``.
+
+        An ID never begins a line, so one such as ``30d`` or ``::1`` stays as it is.
+        """
         if not isinstance(val, str) or not _is_simulator_loaded():
             return None
         plain = val.encode("unicode_escape").decode()  # as pytest does
-        return None if (escaped := escape_output(plain)) == plain else escaped
+        return None if (escaped := escape_inline_log_commands(plain)) == plain else escaped
 
     def _escape_report(self, report: Any) -> Any:
-        for name in ("longrepr", "sections", "user_properties", "wasxfail"):
+        for name in ("longrepr", "sections", "wasxfail"):
             if _is_simulator_loaded() and hasattr(report, name):
                 setattr(report, name, self._escaped(getattr(report, name)))
+        if properties := getattr(report, "user_properties", None):
+            report.user_properties = [
+                self._escaped(each) if str(each[0]).startswith("wavetank ") else each
+                for each in properties
+            ]
         return report
 
     def _escaped(self, part: Any) -> Any:

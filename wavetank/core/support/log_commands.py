@@ -24,6 +24,11 @@ def escape_log_commands(text: str, escape: str = "\\x{:02x}") -> str:
     return _escape_last_character(_CI_LOG_COMMAND, text, escape)
 
 
+def escape_inline_log_commands(text: str) -> str:
+    """Escape log commands in a text that never begins a line."""
+    return _escape_last_character(_INLINE_COMMAND, text, "\\x{:02x}")
+
+
 def escape_log_commands_in_json(text: str) -> str:
     """Escape log commands in JSON, or in a page that embeds it, and keep the strings' values."""
     return _escape_last_character(_INLINE_COMMAND, text, "\\u{:04x}")
