@@ -64,3 +64,21 @@ def test_a_field_that_an_overlay_sets_is_located_in_the_kustomization(tmp_path):
     (web,) = load(tmp_path, {"kustomization.yaml": OVERLAY})[0].config.objects
     assert format_location(origin_of(web, "spec.replicas")).endswith("kustomization.yaml:2")
     assert format_location(origin_of(web, "spec.strategy")).endswith("app.yaml:7")
+
+
+SECRET = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\n"
+
+
+@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.parametrize(
+    ("value", "patches"),
+    [("*MARKER", ""), ("b", "patches: [patch: '{kind: Secret, data: {a: MARKER}}']")],
+)
+def test_an_error_of_kustomize_does_not_quote_a_secret(tmp_path, value, patches):
+    files = {
+        "secret.yaml": f"{SECRET}stringData:\n  a: {value}\n",
+        "kustomization.yaml": f"resources: [app.yaml, secret.yaml]\n{patches}",
+    }
+    with pytest.raises(BadInput, match="failed") as caught:
+        load(tmp_path, files)
+    assert "MARKER" not in str(caught.value)

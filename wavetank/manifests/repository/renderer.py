@@ -26,8 +26,13 @@ REMOTE_FIX_HINT = "pass --download to fetch it, or --skip-remote to check only w
 
 _CREDENTIALS = re.compile(
     r"(?<=://)[^/\s]+(?=@)|(?<=token=)[^&\s]+|(?<=literal sources ).*(?=, expected key=value)"
+    r"|(?<=unknown anchor ').*?(?=' referenced)"
+    r"|(?<=with config: )(?=.*(?:kind\W+Secret\b|stringData)).*"
 )
-"""A login or token in a URL, and the values of a secretGenerator that kustomize quotes."""
+"""A login or token in a URL, and what a tool quotes of a Secret.
+
+That is the values of a secretGenerator, an unquoted value that begins with ``*``, and a patch.
+"""
 
 _NETWORK_PROTOCOLS = "https:http:ssh:git"
 """With ``file``, a repository could have Git read any other on this machine."""
