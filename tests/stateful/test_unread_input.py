@@ -10,6 +10,7 @@ from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster
 from wavetank.manifests.origins import format_location, origin_of
 
+LISTING = "apiVersion: kustomize.config.k8s.io/v1beta1\nresources: [app.yaml]\n"
 OVERLAY = "resources: [app.yaml]\nreplicas: [{name: web, count: 1}]\n"
 
 
@@ -41,6 +42,14 @@ def test_input_that_is_not_rendered_is_an_error(tmp_path, monkeypatch, files, me
 def test_a_kustomization_that_only_lists_the_files_needs_no_tool(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", "")
     assert load(tmp_path, {"kustomization.yaml": "resources: [app.yaml]"})[1] == []
+
+
+def test_a_kustomization_may_list_files_that_are_passed_one_by_one(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    load(tmp_path, {"kustomization.yaml": "resources: [app.yaml]", "values.yaml": "a: 1"})
+    (tmp_path / "values.yaml").unlink()
+    (tmp_path / "kustomization.yaml").write_text("kind: Kustomization\n" + LISTING)
+    assert load_machine_cluster(sorted(map(str, tmp_path.glob("*.yaml")))).config.objects
 
 
 def test_files_that_add_nothing_are_named(tmp_path):

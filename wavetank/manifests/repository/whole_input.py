@@ -27,13 +27,15 @@ def require_whole_input(paths: Sequence[str], *, is_rendered: bool) -> None:
     Warn of other files that add nothing. ``is_rendered`` says that the reader builds each given
     folder if it can.
     """
-    for path in map(Path, paths):
-        if is_rendered and (is_buildable(path) or contains_deployer(path)):
-            continue
-        found = FileTree().walk(str(path)) if path.is_dir() else [(str(path), "")]
-        files = [Path(name) for name, problem in found if not problem]
+    files_by_path = {
+        path: _files_in(path)
+        for path in map(Path, paths)
+        if not (is_rendered and (is_buildable(path) or contains_deployer(path)))
+    }
+    given = [file for files in files_by_path.values() for file in files]
+    for path, files in files_by_path.items():
         for file in files:
-            if file.name in KUSTOMIZATION_FILE_NAMES and not _only_lists_files(file, files):
+            if file.name in KUSTOMIZATION_FILE_NAMES and not _only_lists_files(file, given):
                 advice = f"pass the output of `kubectl kustomize {file.parent}`"
                 if is_rendered and file.parent == path:
                     advice = f"install kustomize or kubectl, or {advice}"
@@ -44,6 +46,11 @@ def require_whole_input(paths: Sequence[str], *, is_rendered: bool) -> None:
             _check_file(file, is_named=file == path)
 
 
+def _files_in(path: Path) -> list[Path]:
+    found = FileTree().walk(str(path)) if path.is_dir() else [(str(path), "")]
+    return [Path(name) for name, problem in found if not problem]
+
+
 def _only_lists_files(kustomization: Path, files: Sequence[Path]) -> bool:
     """Return whether building a kustomization gives the same objects as reading its folder."""
     folder = kustomization.parent
@@ -52,14 +59,19 @@ def _only_lists_files(kustomization: Path, files: Sequence[Path]) -> bool:
     if not isinstance(fields, dict) or not isinstance(fields.get("resources"), list):
         return False
     listed = [(folder / str(each)).resolve() for each in fields["resources"]]
-    manifests = (each for each in files if each.name.endswith(MANIFEST_SUFFIXES))
+    manifests = (
+        each
+        for each in files
+        if each.name.endswith(MANIFEST_SUFFIXES) and each.name not in KUSTOMIZATION_FILE_NAMES
+    )
     return (
         fields.keys() <= {"apiVersion", "kind", "metadata", "resources"}
         and all(any(file.resolve().is_relative_to(each) for file in files) for each in listed)
         and all(
             any(map(file.resolve().is_relative_to, listed))
+            or skip_reason(read_text(file, MAX_FILE_BYTES), str(file))
             for file in manifests
-            if file.is_relative_to(folder) and file != kustomization
+            if file.is_relative_to(folder)
         )
     )
 
