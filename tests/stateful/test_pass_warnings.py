@@ -129,6 +129,12 @@ BUDGETED = "cluster.kubectl.apply('budget.yaml')\n"
 WEB_NODE = "cluster.state.pods_of('web')[0].spec.node_name"
 PLAIN_TESTS = {
     "claim = requests_succeed('db')": (FAILS, "never checked"),
+    "claims = [requests_succeed('db')]": (FAILS, "never checked"),
+    "known = {n: requests_succeed(n) for n in ['web', 'db']}\ncluster.claim(known['web'])\n"
+    "cluster.kubectl.scale('db', 0)\ncluster.run_for(9)": (PASSES, ""),
+    "class Shop(Base):\n    offered = {n: requests_succeed(n) for n in ['web', 'db']}\n"
+    "shop = tank_simulation(machine=Shop, durations={'endpoints': 0})\n"
+    "shop.claim(Shop.offered['web'])\nshop.kubectl.scale('db', 0)\nshop.run_for(9)": (PASSES, ""),
     "cluster.kubectl.patch('deployment/db', {'spec': {'replica': 0}})": (WARNS, "mean 'replicas'"),
     "cluster.kubectl.patch('deployment/db', [{'op': 'add', 'path': '/spec/pause', 'value': True}],"
     " type='json')": (WARNS, "spec.pause has no effect"),

@@ -17,8 +17,14 @@ from types import FrameType
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
-from wavetank.stateful.support.user_source import is_library_class, is_read_by_user, unread_globals
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
+from wavetank.stateful.support.user_source import (
+    collection_at,
+    is_indexed_by_user,
+    is_library_class,
+    is_read_by_user,
+    unread_globals,
+)
 
 INSTANCE_CLAIM_PREFIX = "self_"
 """Begins the name of a claim that is stored on an instance, which its class does not know."""
@@ -32,8 +38,11 @@ MAX_DEPTH = 6
 _MADE_IN_BODY = "__wavetank_claims__"
 _ADVICE = "is never checked; give it its own name in a machine's body, or pass it to claim()"
 
-unchecked_claims: set[str] = set()
-"""The claims that functions have made during the present test, and that no machine has received."""
+unchecked_claims: dict[str, object] = {}
+"""The claims that functions have made during the present test, and that no machine has received.
+
+Those of one dict or list have the same value. A test may choose one, and only gets a warning.
+"""
 
 
 class Claim:
@@ -46,10 +55,12 @@ class Claim:
         self.within, self.is_used, self.is_assigned = within, False, False
         caller = sys._getframe(3)  # above the subclass, and the function that makes the claim
         self._title = f"{self} ({Path(caller.f_code.co_filename).name}:{caller.f_lineno})"
+        self._group: object = self._title
         if (body := _enclosing_class_body(caller)) is not None:
             body.setdefault(_MADE_IN_BODY, []).append(self)
         elif caller.f_locals is not caller.f_globals:
-            unchecked_claims.add(self._title)
+            self._group = collection_at(caller.f_code.co_filename, caller.f_lineno) or self._title
+            unchecked_claims[self._title] = self._group
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.is_assigned = True
@@ -66,7 +77,8 @@ class Claim:
     def mark_used(self) -> None:
         """Record that the claim is checked, or that its misuse has been reported."""
         self.is_used = True
-        unchecked_claims.discard(self._title)
+        for title in [title for title, group in unchecked_claims.items() if group == self._group]:
+            del unchecked_claims[title]
 
     def advice_on_assert(self) -> str:
         """Return what to write in place of ``assert claim``."""
@@ -144,10 +156,13 @@ def install_claims(machine: Any) -> None:
 
 
 def _contained_claims(machine: Any, members: Mapping[str, Any]) -> Iterator[tuple[str, Claim]]:
-    """Yield the claims in containers, unless classes choose their own claims from one."""
+    """Yield the claims in containers, unless classes or plain tests choose from one."""
     for attribute, value in members.items():
         found = [] if isinstance(value, Claim) else list(claims_in(value, attribute))
-        if not (any(c.is_assigned for _, c in found) and is_read_by_user(attribute, machine)):
+        is_chosen = any(c.is_assigned for _, c in found) and is_read_by_user(attribute, machine)
+        if found and is_plain_test(machine):
+            is_chosen |= is_indexed_by_user(attribute, machine)
+        if not is_chosen:
             yield from found
 
 

@@ -113,6 +113,25 @@ def is_read_by_user(name: str, machine: type[Any]) -> bool:
     )
 
 
+def is_indexed_by_user(name: str, machine: type[Any]) -> bool:
+    """Return whether a class's modules take one item from an attribute of this name."""
+    return any(
+        isinstance(node, ast.Subscript) and last_name(node.value) == name
+        for file in files_of([each for each in machine.__mro__ if not is_library_class(each)])
+        for node in ast.walk(parse_file(file))
+    )
+
+
+@lru_cache(maxsize=256)
+def collection_at(file: str, line: int) -> ast.AST | None:
+    """Return the outermost dict or list that is written on this line."""
+    for node in ast.walk(parse_file(file)):
+        is_collection = isinstance(node, ast.Dict | ast.DictComp | ast.List | ast.ListComp)
+        if is_collection and vars(node)["lineno"] <= line <= vars(node)["end_lineno"]:
+            return node
+    return None
+
+
 def files_of(classes: list[type]) -> list[str]:
     """Return the files that define these classes."""
     return list(filter(None, dict.fromkeys(file_of_module(each.__module__) for each in classes)))
