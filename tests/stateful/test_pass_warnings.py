@@ -36,6 +36,7 @@ spec: {selector: {app: NAME}, ports: [{port: 80}]}
 HEADER = """
 from types import SimpleNamespace
 
+import pytest
 from hypothesis.stateful import initialize, invariant, precondition, rule
 from wavetank import always
 from wavetank.stateful import KubeMachine, for_each, operations_finish, requests_succeed
@@ -89,10 +90,12 @@ CLAIMS = {
     "@invariant()\ndef ok(self): len(self.state.pods_of('db')) > 0": (WARNS, "add assert"),
     "@invariant()\ndef ok(self): assert self.state.serving_pods": (WARNS, "always true"),
     "@invariant()\ndef ok(self): assert 0\n@invariant()\ndef ok(self): ...": (WARNS, "replaced"),
-    "@invariant()\ndef ok(self):\n    if len(self.state.nodes) > 9:\n        assert 0": (
+    "@invariant()\ndef ok(self):\n    if len(self.state.nodes) > 9:\n        assert self": (
         WARNS,
         "ok never reached an assertion",
     ),
+    "@invariant()\ndef ok(self):\n    if not self.state.nodes:\n        assert False": (PASSES, ""),
+    "@invariant()\ndef count(self): self.seen = len(self.state.nodes)": (PASSES, ""),
     "@invariant()\ndef ok(self):\n    if not self.state.nodes:\n        raise KeyError": (
         PASSES,
         "",
@@ -144,7 +147,7 @@ PLAIN_TESTS = {
     "cluster.run_for(30)": (WARNS, "false for 30 s, so its deadline is undecided"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
-    "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows claim"),
+    "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows the"),
     "cluster.kubectl.set_image('db', 'db:v1')": (WARNS, "nothing to change"),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
@@ -159,6 +162,10 @@ PLAIN_TESTS = {
         WARNS,
         "use serving_pods",
     ),
+    "cluster.claim(requests_succeed('web'))\nwith pytest.raises(AssertionError):\n"
+    f"    cluster.inject('crash_node', {WEB_NODE})": (PASSES, ""),
+    "cluster.kubectl.cordon('n1')\ncluster.run_for(9)\ncluster.kubectl.uncordon('n1')\n"
+    "assert cluster.state.serving_pods('web')": (PASSES, ""),
     "cluster.heal('crash_node')": (WARNS, "heal had no effect"),
     "cluster.kubectl.set_load('web', cpu='1')": (WARNS, "no autoscaler of Deployment default/web"),
     "assert not cluster.state.objects('Pod', labels={'app': 'wbe'})": (WARNS, "never matched"),

@@ -24,6 +24,7 @@ from wavetank.core.traces.objects_read import (
 )
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.kind_names import QueryError
+from wavetank.model.cluster.users import Uncordon
 from wavetank.stateful import ClusterMachine, KubeMachine
 from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.script_replay import initialize_without_hypothesis
@@ -127,14 +128,18 @@ class SimulationFactory(ExitStack):
     def _unobserved_steps(self, machine: ClusterMachine[Any]) -> Iterator[str]:
         """Yield a cause if the checks came before a change had its effects, or after all steps."""
         execution, run = machine._wavetank, machine._wavetank.run
+        if execution.own_invariants.has_failed:  # the test has expected that
+            return
         if execution.steps_before_claim == len(run.actions) and execution.own_invariants.invariants:
-            yield "no step follows claim() or unchecked(), so the claims have not seen its steps"
+            yield "no step follows the last claim() or unchecked(); a claim sees only later steps"
         queries = {each.latest.name: each.latest for each in self._reads[self._name]}
         if "serving_pods" not in queries and (ready := queries.get("ready_pods")):
             serving = ready.state.serving_pods(ready.subject())
             if execution.schedule.outages.held and any(pod not in serving for pod in ready.result):
                 yield "ready_pods counts a pod that a fault has stopped; use serving_pods"
         if not run.actions or not is_disturbance(run.model, last := run.actions[-1]):
+            return
+        if isinstance(last, Uncordon):  # it only cleans up after a drain
             return
         # A fault changes at once which pods really serve.
         is_fault = getattr(run.model.rule_of(last), "fault", None)

@@ -28,6 +28,7 @@ from wavetank.stateful.options.mistakes import option_names
 from wavetank.stateful.options.operation_claims import Unfinished, unfinished_operations
 from wavetank.stateful.options.request_claims import is_request_claim, reached_callers
 from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.support.assertions import only_records
 from wavetank.stateful.support.pass_warnings import Gaps, is_plain_test, note_gap
 from wavetank.stateful.support.user_source import is_read_by_user
 
@@ -69,7 +70,7 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
-        has_ended &= not execution.own_invariants.has_missed_deadline
+        has_ended &= not execution.own_invariants.has_failed
         if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
             found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
     for key, cause in found:
@@ -78,9 +79,11 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
 
 def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
     checker = execution.own_invariants
-    for name in checker.evaluated:
-        cause = f"{name} never reached an assertion; check its conditions and loops"
-        yield f"asserts {name}", "" if name in checker.asserted else cause
+    for function in (each.function for each in checker.invariants):
+        if (name := function.__name__) in checker.evaluated:
+            cause = f"{name} never reached an assertion; check its conditions and loops"
+            has_effect = name in checker.asserted or only_records(function)
+            yield f"asserts {name}", "" if has_effect else cause
 
 
 def _read_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:

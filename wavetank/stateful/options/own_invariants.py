@@ -157,7 +157,7 @@ class UserInvariantChecker:
     - ``evaluated``: the names of those whose preconditions have held.
     - ``asserted``: those of them that have reached an assertion.
     - ``false_since``: when each one with a deadline became false, if it still is.
-    - ``has_missed_deadline``: whether one was overdue, which a plain test may have expected.
+    - ``has_failed``: whether one has failed, which a plain test may have expected.
     - ``deferred``: while the test lists all failing subjects, the new ones of this run.
     """
 
@@ -168,7 +168,7 @@ class UserInvariantChecker:
         self.evaluated: set[str] = set()
         self.asserted: set[str] = set()
         self.false_since: dict[str, int] = {}
-        self.has_missed_deadline = False
+        self.has_failed = False
         self._last_false: dict[str, tuple[int, BaseException]] = {}
         self._progress: dict[str, _SubjectProgress] = {}
         self.deferred: list[SubjectFailure] = []
@@ -202,10 +202,14 @@ class UserInvariantChecker:
                 if name in self.asserted
                 else watching_assertions(partial(self.asserted.add, name))
             ):
-                if (subjects := subjects_of(each.function)) is None:
-                    self._evaluate(name, name, each.function, machine)
-                else:
-                    self._check_subjects(machine, name, each.function, subjects)
+                try:
+                    if (subjects := subjects_of(each.function)) is None:
+                        self._evaluate(name, name, each.function, machine)
+                    else:
+                        self._check_subjects(machine, name, each.function, subjects)
+                except AssertionError:
+                    self.has_failed = True
+                    raise
 
     def _evaluate(self, name: str, key: str, function: Callable[..., Any], *args: Any) -> None:
         if name in self._deadlines:
@@ -294,7 +298,7 @@ class UserInvariantChecker:
     def _raise_if_overdue(self, name: str, until: int) -> None:
         seconds, limit = until - self.false_since[name], self._limit_of(name)
         if seconds > limit:
-            self.has_missed_deadline = True
+            self.has_failed = True
             error = self._last_false[name][1]
             overdue = AssertionError(f"false for {seconds} s, and the limit is {limit} s\n{error}")
             raise overdue.with_traceback(error.__traceback__) from None

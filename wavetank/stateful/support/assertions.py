@@ -8,12 +8,14 @@ import sysconfig
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache
+from inspect import unwrap
 from types import FrameType
 from typing import Any
 
-from wavetank.stateful.support.user_source import last_name, parse_file
+from wavetank.stateful.support.user_source import function_at, last_name, parse_file
 
 _LIBRARY_FOLDERS = (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
+_RECORDING_CALLS = ("append", "add", "extend", "update", "setdefault", "event", "note", "target")
 
 
 @contextmanager
@@ -55,6 +57,19 @@ def _assertion_lines(file: str) -> frozenset[int] | None:
     )
 
 
+def only_records(function: Callable[..., Any]) -> bool:
+    """Return whether an invariant has no assertion, and stores something for a later check."""
+    code = getattr(unwrap(function), "__code__", None)
+    definition = code and function_at(code.co_filename, code.co_firstlineno)
+    nodes = list(ast.walk(definition)) if definition else []
+    return not any(isinstance(each, ast.Assert) for each in nodes) and any(
+        last_name(each.func) in _RECORDING_CALLS
+        if isinstance(each, ast.Call)
+        else isinstance(each, ast.Attribute | ast.Subscript) and isinstance(each.ctx, ast.Store)
+        for each in nodes
+    )
+
+
 def _asserts(statement: ast.stmt) -> bool:
     call = getattr(statement, "value", None)
     is_helper = isinstance(call, ast.Call) and last_name(call.func).startswith("assert")
@@ -62,4 +77,6 @@ def _asserts(statement: ast.stmt) -> bool:
 
 
 def _raises(node: ast.AST) -> bool:
+    if isinstance(node, ast.Assert):
+        return isinstance(node.test, ast.Constant) and not node.test.value
     return isinstance(node, ast.Raise) or last_name(node) in ("fail", "raises")
