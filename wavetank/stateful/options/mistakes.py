@@ -87,7 +87,7 @@ class _Suspect:
     is_shared: bool = False
 
 
-def check_class(machine: type[Any], *, has_checks: bool) -> list[str]:
+def check_class(machine: type[Any], *, has_checks: bool = False) -> list[str]:
     """Warn of the doubtful members of a class, and return notes on them. Raises ``BadInput``.
 
     ``has_checks`` says that the machine runs some code of the user's that may assert.
