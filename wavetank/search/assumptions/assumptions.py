@@ -164,10 +164,11 @@ class AssumptionSpace:
 
     def alternatives(self) -> list[Assumptions]:
         """Return the main assumptions after the luckiest: the timings, and then the placements."""
-        slow = tuple(name for name in self._varying() if name != SHUTDOWN)
+        slow = tuple(name for name in self.varying() if name != SHUTDOWN)
         return [*self.timings(), *(Assumptions(slow, each) for each in self.placements)]
 
-    def _varying(self) -> tuple[str, ...]:
+    def varying(self) -> tuple[str, ...]:
+        """Return the names of the durations that are varied."""
         return self.ranges.varying() if DURATIONS in self.vary else ()
 
     def timings(self) -> list[Assumptions]:
@@ -177,8 +178,8 @@ class AssumptionSpace:
         a slow shutdown delays their replacements, so both ends of the shutdown are tried. A slow
         creation and late probes only add to a slow start, so they need no run of their own.
         """
-        slow = tuple(name for name in self._varying() if name != SHUTDOWN)
-        return [Assumptions(each) for each in dict.fromkeys((slow, self._varying())) if each]
+        slow = tuple(name for name in self.varying() if name != SHUTDOWN)
+        return [Assumptions(each) for each in dict.fromkeys((slow, self.varying())) if each]
 
     def variables(self) -> list[tuple[str, str, Range]]:
         """Return the container or workload, the name and the range of each varied duration."""

@@ -85,5 +85,5 @@ def _corner(
     }
     kubelet = KUBELET_DURATIONS if any(name != SHUTDOWN for name, _ in slow) else ()
     wanted = (*mostly_slow, *CLUSTER_DURATIONS, *kubelet)
-    longest = tuple(name for name in space.ranges.varying() if name in wanted)
+    longest = tuple(name for name in space.varying() if name in wanted)
     return Assumptions(longest, chosen=FrozenMap(chosen))
