@@ -121,7 +121,10 @@ def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
 def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypatch):
     monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_CLASSES", 0)
     summary = run_test(released(app(web(PROBE)), vary=["placement"]))
-    assert "placement: a worse one may exist, because only the 0 largest of 1 kinds" in summary
+    assert (
+        "not tried: other durations; some placements, because only the 0 largest of 1 kinds"
+        in summary
+    )
 
 
 def test_a_generated_cluster_says_that_nothing_was_varied():

@@ -70,14 +70,14 @@ def test_a_rollout_needs_a_readiness_probe(app):
 
 def test_the_former_assumptions_pass_and_say_so(app):
     summary = run_test(released(app(web()), vary=()))
-    assert "durations were not varied: start-up 0 s, shutdown 0 s" in summary
-    assert "placement was not varied" in summary
+    assert "not tried: other durations; other placements" in summary
+    assert "assumed: start-up 0 s, shutdown 0 s" in summary
 
 
 @pytest.mark.slow
 def test_a_pass_states_its_ranges_and_placements(app):
     summary = run_test(released(app(web(PROBE)), durations={"web": {"startup": (5, 60)}}))
-    assert "durations: start-up 5 to 60 s, shutdown 0 to 30 s" in summary
+    assert "assumed: start-up 5 to 60 s, shutdown 0 to 30 s" in summary
     assert "packed on node n1: the one disturbance" in summary
 
 

@@ -107,8 +107,8 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
         setup = start.setup
     opening, case_opening = () if start is None else start.opening, None
     if may_have_timelines(type(machine)) and has_claims_to_vary(type(machine), setup):
-        case_opening = draw_case_opening(machine._wavetank_test, context.data.draw)
-        if case_opening.header == VARIED_HEADER:
+        case_opening = draw_case_opening(machine._wavetank_test, context.data)
+        if case_opening is not None and case_opening.header == VARIED_HEADER:
             setup, start = _draw_setup(machine._wavetank_test, context.data.draw)
     # Durations mean nothing if time can pass while work is pending.
     is_varied = isinstance(start, Assumptions)

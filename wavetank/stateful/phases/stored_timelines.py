@@ -19,6 +19,7 @@ from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import TimelineOutcome, play_on_new_instance
+from wavetank.stateful.support.hypothesis_context import count_fixed_choices
 from wavetank.stateful.support.overhead import exclude_from_deadline
 from wavetank.stateful.support.stored_draws import (
     VARIED_HEADER,
@@ -52,14 +53,19 @@ def draw_case_key(draw: DrawFunction) -> bytes:
     return key
 
 
-def draw_case_opening(test: MachineTest, draw: DrawFunction) -> CaseOpening:
+def draw_case_opening(test: MachineTest, data: Any) -> CaseOpening | None:
     """Make the draws that say whether a case has drawn assumptions, before its cluster starts.
 
     A new case has them once the timelines have passed. A stored one has them if its header says so,
     which those of releases before 0.5.0 never do.
     """
-    key, plans = draw_case_key(draw), test.timeline_plans
-    if key not in plans and test.is_stored_case():
+    draw, plans, is_stored = data.draw, test.timeline_plans, test.is_stored_case()
+    # A case that failed at its first check has stored no header, and before 0.5.0 no key either.
+    if is_stored and not count_fixed_choices(data):
+        return None
+    if (key := draw_case_key(draw)) not in plans and count_fixed_choices(data) == 1:
+        return CaseOpening(key)
+    if key not in plans and is_stored:
         plans[key] = None
     elif key not in plans and test.timelines and not test.timelines.failing_timeline:
         plans[key] = _VARY_CASE

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
@@ -55,3 +55,8 @@ def has_fixed_choices(data: object) -> bool:
     """
     prefix = getattr(data, "prefix", None)
     return bool(prefix and type(prefix[0]).__name__ != "ChoiceTemplate")
+
+
+def count_fixed_choices(data: Any) -> int:
+    """Return the number of given choices with which a test case begins."""
+    return len(data.prefix) if has_fixed_choices(data) else 0
