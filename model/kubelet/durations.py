@@ -6,7 +6,8 @@ import re
 
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
 from wavetank.model.machines.container import (
@@ -15,6 +16,7 @@ from wavetank.model.machines.container import (
     ContainerRun,
 )
 from wavetank.model.machines.machine import Machine
+from wavetank.model.machines.shell import UNKNOWN_DURATION
 
 _SCHEDULED_TIME_SUFFIX = re.compile(r"-\d{1,10}$")
 """What a CronJob adds to its own name to name a Job."""
@@ -27,14 +29,15 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     if durations is None or any(each.image in machine.bad_images for each in containers):
         return None
+    stopping = Behaviour(
+        stops_in=durations.shutdown, accepts_after_sigterm=durations.accepts_after_sigterm
+    )
     if pod.spec.restart_policy != "Always":
         never_exits = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
         if never_exits or not (durations.run or durations.shutdown):
             return None
         ends_after = durations.run or None if run.stage == "main" else None
-        return Behaviour(
-            ends_after=ends_after, exit_code=run.ends_with or 0, stops_in=durations.shutdown
-        )
+        return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
     is_timed = (run.started_at or 0) >= durations.startup_from
     startup = durations.startup if is_timed else 0
     waits_for_probes = (
@@ -45,7 +48,7 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
         return None
     if durations.fits_probes:
         startup = min((startup, *(n for each in containers for n in startup_limits(each))))
-    return Behaviour(opens_after=startup, stops_in=durations.shutdown)
+    return evolve(stopping, opens_after=startup)
 
 
 def _has_probe_delay(container: Container) -> bool:
@@ -57,7 +60,9 @@ def _has_probe_delay(container: Container) -> bool:
 def _has_equal_pre_stop_hooks(pod: Pod) -> bool:
     """Return whether the pod's containers may stop together, as those without a behaviour do."""
     sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
-    return len({hook_seconds(each, PRE_STOP) for each in (*sidecars, *pod.spec.containers)}) == 1
+    hooks = [read_hook(each, PRE_STOP) for each in (*sidecars, *pod.spec.containers)]
+    may_differ = hooks[1:] and any(UNKNOWN_DURATION in each.unread for each in hooks)
+    return len({each.seconds for each in hooks}) == 1 and not may_differ
 
 
 def workload_keys(pod: Pod) -> tuple[str, ...]:
