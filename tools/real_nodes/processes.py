@@ -26,8 +26,11 @@ def shell(script: str) -> None:
 
 
 def spawn(log_name: str, *command: str) -> subprocess.Popen[bytes]:
+    """Start a daemon in its own session, because Linux may share the CPU between sessions."""
     with (OUTPUT / f"{log_name}.log").open("ab") as log:
-        return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        return subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+        )
 
 
 def wait_for(what: str, condition: Callable[[], T | None], seconds: float = 240) -> T:

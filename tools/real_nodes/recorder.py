@@ -28,8 +28,18 @@ STAGGER_SECONDS = 4
 SETTLE_SECONDS = 5
 """Lets the last endpoint reach kube-proxy before second 0."""
 
+MAX_DELAY_SECONDS = 1.5
+"""If a step or a response of the API server is later than this, the computer is overloaded, and the
+batch has not followed its scenarios. It is played again, before anything is compared."""
+
+MAX_ATTEMPTS = 3
+
 _WATCHED = ("/api/v1/pods", "/api/v1/nodes", "/apis/discovery.k8s.io/v1/endpointslices")
 _namespace_numbers = itertools.count()
+
+
+class Overloaded(Exception):
+    """A step or a response was more than ``MAX_DELAY_SECONDS`` late."""
 
 
 def record(cluster: Cluster, scenarios: Sequence[Scenario]) -> Iterator[Json]:
@@ -38,9 +48,16 @@ def record(cluster: Cluster, scenarios: Sequence[Scenario]) -> Iterator[Json]:
     for path in _WATCHED:
         cluster.api.watch(path, changes)
     for batch in batches_of(scenarios):
-        cluster.restore()
-        changes.clear()
-        yield from _record_batch(cluster, batch, changes)
+        for _ in range(MAX_ATTEMPTS):
+            cluster.restore()
+            changes.clear()
+            try:
+                yield from _record_batch(cluster, batch, changes)
+                break
+            except Overloaded as error:
+                print(f"{', '.join(each.name for each in batch)}: {error}", flush=True)
+            finally:
+                _delete_namespaces(cluster.api)
 
 
 def batches_of(scenarios: Iterable[Scenario]) -> Iterator[list[Scenario]]:
@@ -130,8 +147,7 @@ class Workload:
 def _record_batch(cluster: Cluster, batch: list[Scenario], changes: list[Change]) -> Iterator[Json]:
     api = cluster.api
     workloads = [Workload(api, each) for each in batch]
-    client_namespace = _create_namespace(api)
-    client_path, client_address = _start_client(api, client_namespace, workloads)
+    client_path, client_address = _start_client(api, _create_namespace(api), workloads)
     for each in workloads:
         each.client_address = client_address
     started = _warm_up(workloads)
@@ -151,13 +167,18 @@ def _record_batch(cluster: Cluster, batch: list[Scenario], changes: list[Change]
             "outages": timeline.outages,
             "histories": [[e.role, e.node, e.events] for e in timeline.histories],
         }
-    for namespace in (client_namespace, *(each.namespace for each in workloads)):
-        api.send("DELETE", f"/api/v1/namespaces/{namespace}")
+
+
+def _delete_namespaces(api: Api) -> None:
+    for each in api.items(f"/api/v1/namespaces?labelSelector={WORKLOAD_LABEL}"):
+        if each["status"]["phase"] == "Active":
+            api.send("DELETE", f"/api/v1/namespaces/{each['metadata']['name']}")
 
 
 def _create_namespace(api: Api) -> str:
     name = f"scenario-{next(_namespace_numbers)}"
-    api.send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+    metadata = {"name": name, "labels": {WORKLOAD_LABEL: "true"}}
+    api.send("POST", "/api/v1/namespaces", {"metadata": metadata})
     wait_for("a service account", lambda: api.items(f"/api/v1/namespaces/{name}/serviceaccounts"))
     return name
 
@@ -212,7 +233,11 @@ def _play(cluster: Cluster, workloads: list[Workload]) -> None:
             if verb in WORKLOAD_VERBS or number == 0:
                 subject = each if verb in WORKLOAD_VERBS else cluster
                 schedule.append((each.zero + second, partial(getattr(subject, verb), *arguments)))
-        schedule.append((each.zero + each.scenario.seconds + 2, lambda: None))
+    end = max(each.zero + each.scenario.seconds for each in workloads) + 2
+    ping = partial(cluster.api.send, "GET", f"/api/v1/nodes/{CLIENT_NODE}")
+    schedule += [(end - second, ping) for second in range(int(end - start))]
     for due, action in sorted(schedule, key=lambda entry: entry[0]):
         time.sleep(max(0, due - time.time()))
         action()
+        if (delay := time.time() - due) > MAX_DELAY_SECONDS:
+            raise Overloaded(f"not recorded: the computer is overloaded ({delay:.1f} s late)")

@@ -26,7 +26,7 @@ def behaviours_of(scenario: Scenario) -> dict[str, Behaviour]:
     for image in scenario.images:
         declared = scenario.behaviour_of(image)
         declared["ports"] = tuple(declared["ports"])
-        declared.pop("closes_on_sigterm", None)
+        declared["accepts_after_sigterm"] = not declared.pop("closes_on_sigterm", False)
         behaviours[image] = Behaviour(**declared)
     return behaviours
 
