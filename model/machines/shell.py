@@ -1,9 +1,10 @@
 """How long a command in a container takes, as far as its text and its variables show.
 
 A command is a list of arguments. Only a shell that is given ``-c`` reads one as a script, which is
-interpreted here with a clock that only ``sleep`` advances. Any other program is assumed to take no
-time and to succeed, and is reported as unread. Where an ``if``, a loop or a ``test`` depends on
-something unread, both outcomes are tried and the shorter time counts.
+interpreted here with a clock that only ``sleep`` advances. Any other program is reported as
+unread. It is assumed to succeed, to take no time, and to run a ``sleep`` or a shell among its
+arguments. Where an ``if``, a loop or a ``test`` depends on something unread, both outcomes are
+tried and the shorter time counts.
 
 ``sh`` is read as dash, and ``sleep`` as that of GNU coreutils. Every image is assumed to have both.
 """
@@ -33,6 +34,7 @@ _NOT_FOUND, _TIMED_OUT = 127, 124
 _MILLISECONDS = {"": 1000, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 _ASSIGNMENT_RE = re.compile(r"[A-Za-z_]\w*=")
 _SHELLS = ("sh", "dash", "ash", "bash", "ksh", "zsh")
+_READABLE_RE = re.compile(rf"(/\S*/)?(sleep|{'|'.join(_SHELLS)})")
 _WRAPPERS = ("env", "nohup", "busybox", "command", "time", "nice", "tini", "dumb-init")
 _WITHOUT_EFFECT = (":", "true", "printf", "date", "cd", "trap", "umask", "logger")
 _INSTANT_PROGRAMS = frozenset({"touch", "rm", "mv", "mkdir", "kill", "pkill", "killall"})
@@ -64,16 +66,18 @@ def command_time(arguments: tuple[str, ...], environment: FrozenMap[str, str]) -
 
     An environment with the name ``UNKNOWN`` may have further variables.
     """
-    trial, times = _Trial(), list[int]()
+    trial, times = _Trial(), list[tuple[int, bool]]()
     while len(times) < 2 ** min(len(trial.guesses), _MAX_GUESSES):
         trial = evolve(trial, outcomes=len(times), now=0, commands=0)
         try:
             _Shell(trial, dict(environment), {*environment}).run_program(arguments, _Context(0))
+            times.append((trial.now, False))
         except (_TooLong, RecursionError):
-            trial.unread["a long loop"] = None
-        times.append(trial.now)
-    seconds = min(min(times) // 1000, FOREVER_SECONDS)
-    return CommandTime(seconds, tuple(trial.unread), trial.only_sleeps and not trial.unread)
+            times.append((trial.now, True))
+    milliseconds, was_cut_off = min(times)
+    unread = (*trial.unread, *["a long loop"] * was_cut_off)
+    seconds = min(milliseconds // 1000, FOREVER_SECONDS)
+    return CommandTime(seconds, unread, trial.only_sleeps and not unread)
 
 
 def _parse_milliseconds(text: str) -> int | None:
@@ -155,7 +159,7 @@ class _Shell:
         if script in self.variables:
             return ""
         child = self._fork(output=[])
-        child._run_script(script, _Context.TESTED)
+        self.status = child._run_script(script, _Context.TESTED)
         return "\n".join(child.output)
 
     def _fork(self, **changes: object) -> _Shell:
@@ -246,6 +250,8 @@ class _Shell:
         for name, _, value in (each.partition("=") for each in words[:count]):
             shell.variables[name] = expand_text(value, shell)
             shell.exported |= {name} if arguments else set()
+        if not arguments and re.search(r"\$\((?!\()|`", "".join(words)):
+            return self.status  # that of the last command substitution
         return shell._run_builtin(arguments, context)
 
     def _run_builtin(self, arguments: Sequence[str], context: _Context) -> int:
@@ -299,6 +305,8 @@ class _Shell:
         if re.search(r"\s", path) or not name:
             self.trial.only_sleeps &= "sleep" in path
             return _NOT_FOUND
+        while name == "timeout" and rest and rest[0].startswith("-"):
+            del rest[: 2 if rest[0] in ("-s", "-k") else 1]
         if name == "sleep":
             return self._sleep(rest[rest[:1] == ["--"] :])
         if name in _SHELLS:
@@ -326,9 +334,11 @@ class _Shell:
             self.output += map(str, range(int(rest[0]) if rest[1:] else 1, int(rest[-1]) + 1))
             return 0
         elif name in ("echo", "false", *_WITHOUT_EFFECT):
-            self.output.append(" ".join(rest) if name == "echo" else UNKNOWN)
+            self.output.append(" ".join(rest) if name == "echo" else UNKNOWN * (name != "false"))
             self.trial.only_sleeps = False
             return int(name == "false")
+        elif starts := [n for n, each in enumerate(rest) if _READABLE_RE.fullmatch(each)]:
+            self.run_program(rest[starts[0] :], context)  # as in ``gosu app sleep 10``
         self.trial.unread["a variable command" if UNKNOWN in name else name] = None
         self.output.append(UNKNOWN)
         return self.trial.guess(" ".join(arguments)) if _Context.BRANCHING in context else 0

@@ -41,11 +41,13 @@ from wavetank.stateful.hypothesis_hooks import (
     end_test_case,
     guarded_rule,
 )
+from wavetank.stateful.options.claims import install_claims
 from wavetank.stateful.options.definitions import MachineDefinitions, MachineKind, definitions_of
-from wavetank.stateful.options.request_claims import install_claims
-from wavetank.stateful.phases.context import MachineTest, current_test
+from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, current_test
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
+from wavetank.stateful.support.example_database import read_former_database_keys
+from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.user_source import is_result_used
 from wavetank.stateful.traces.machine_traces import replay_on_machine, shrink_on_machine
 from wavetank.stateful.unittest_case import adapt_test_case
@@ -147,6 +149,7 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
         if "__init__" in vars(cls):
             cls.__init__ = _ending_construction(cls.__init__)  # type: ignore[method-assign]
 
+    # This signature is part of every machine's key in users' example databases.
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         machine = super().__new__(cls)
         machine._wavetank_factory = partial(cls, *args, **kwargs)
@@ -234,6 +237,9 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
             self._wavetank.needs_whole_cluster("asks whether all workloads converge")
         if not (is_converged := converge(self._wavetank, max_rounds)):
             report_failed_call(FAILED_WAIT, self._wavetank.run.state, "converge")
+        note_call(
+            self._wavetank.gaps, "" if is_converged else "converge timed out; assert its result"
+        )
         return is_converged
 
     # Built-in rules.
@@ -260,7 +266,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
-        return replay_on_machine(cls, trace)
+        with cluster_of_trace(cls, trace):
+            return replay_on_machine(cls, trace)
 
     @classmethod
     def replay_script(
@@ -278,7 +285,8 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def shrink_trace(cls, trace: Trace) -> Trace:
         """Shrink a trace that this class saved and that still fails."""
-        return shrink_on_machine(cls, trace)
+        with cluster_of_trace(cls, trace):
+            return shrink_on_machine(cls, trace)
 
     @classmethod
     def shrink_script(cls, script: MachineScript) -> MachineFailure | None:
@@ -300,6 +308,9 @@ class ModelMachine(RuleBasedStateMachine, Generic[W]):
     def has_own_rules(cls) -> bool:
         """Return whether the user has added rules or initializers."""
         return bool(definitions_of(cls).rules)
+
+
+read_former_database_keys(ModelMachine)
 
 
 def _ending_construction(initialize: Callable[..., None]) -> Callable[..., None]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -13,11 +14,15 @@ from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, REJECTED_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.placeholders import is_placeholder
+from wavetank.manifests.inventory.unmodelled import find_unmodelled
+from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
+from wavetank.model.api.schema.openapi import validate_against_openapi
 from wavetank.model.api.validation import subdomain_name, validate_object_meta
 from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.apiserver.requests import Evict, Get, Response
@@ -27,7 +32,13 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.initial_state import needs_more_informers
-from wavetank.model.cluster.kubectl import parse_workload_name
+from wavetank.model.cluster.kubectl import (
+    DELETE_EMPTYDIR_DATA,
+    DRAIN_FLAGS,
+    FORCE,
+    parse_workload_name,
+    pods_refused_by_drain,
+)
 from wavetank.model.cluster.node_copies import clone_node, unused_copy_name, with_label_changes
 from wavetank.model.cluster.node_pool import (
     BOOT_SECONDS,
@@ -43,6 +54,7 @@ from wavetank.model.cluster.users import (
     DeleteObject,
     DeletePod,
     Drain,
+    DrainOnce,
     RollOut,
     Scale,
     Uncordon,
@@ -55,7 +67,11 @@ from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
-from wavetank.stateful.execution.budgets import allow_extra_operation, replayed_from_start
+from wavetank.stateful.execution.budgets import (
+    allow_extra_operation,
+    with_parts_for_edits,
+)
+from wavetank.stateful.execution.faults import note_disturbed_node
 from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
 from wavetank.stateful.node_operations import (
     NodeOperationResult,
@@ -65,8 +81,11 @@ from wavetank.stateful.node_operations import (
     checked_quantity,
     checked_timeout,
     label_changes,
+    may_fail_to_evict,
     wait_for_operations,
 )
+from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
+from wavetank.stateful.support.user_source import is_result_used
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -108,7 +127,10 @@ class Kubectl:
         self._execution.needs_whole_cluster("calls kubectl.apply")
         crds = self._plane.objects("CustomResourceDefinition")
         manifests = load_applied_manifests(manifest, crds, type(self._execution.machine))
-        results = list(map(self._apply, manifests))
+        results = [self._apply(each, manifests) for each in manifests]
+        self._note_unmodelled(
+            m.obj for m, r in zip(manifests, results, strict=True) if r is not None
+        )
         return None not in results and any(results)
 
     def scale(
@@ -195,11 +217,15 @@ class Kubectl:
             edit = ObjectPatch(kind, key, patch, type)
         except ValueError as error:
             raise BadInput(f"patch: {error}") from None
+        for problem in _dropped_fields(edit):
+            warn_if_test_passes(self._execution.machine, f"patch of {kind} {key}: {problem}")
         if kind == "Secret":  # the patch becomes a step of the trace
             edit = ObjectPatch(
                 kind, key, self._execution.secret_redactor.write(thaw(edit.body)), type
             )
-        return self._patch(edit)
+        has_changed = self._patch(edit)
+        self._note_unmodelled(filter(None, [self._plane.stored_object(kind, key)]))
+        return has_changed
 
     def delete(
         self, obj: str | KubeObject, *, force: bool = False, namespace: str | None = None
@@ -219,9 +245,22 @@ class Kubectl:
             protect_claim_in_use(self._execution, key)
         return self._perform(DeleteObject(f"{kind} {key}"))
 
-    def drain(self, node: str | KubeObject) -> bool:
-        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow."""
-        return self._perform(Drain(self._node(node)))
+    def drain(
+        self, node: str | KubeObject, *, force: bool = True, delete_emptydir_data: bool = True
+    ) -> bool:
+        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow.
+
+        The options are kubectl's flags, but are on by default. Without ``force``, a pod that has no
+        controller makes it return False and evict nothing; without the other, one with an emptyDir.
+        """
+        if not (force and delete_emptydir_data):
+            self._execution.needs_whole_cluster("drains only if no pod on the node prevents it")
+        note_disturbed_node(self._execution, name := self._node(node))
+        flags = (FORCE,) * bool(force) + (DELETE_EMPTYDIR_DATA,) * bool(delete_emptydir_data)
+        pods = [each for each in self._plane.objects("Pod") if each.spec.node_name == name]
+        if flags == DRAIN_FLAGS and not may_fail_to_evict(self._plane, pods):
+            return self._perform(Drain(name))
+        return self._perform(DrainOnce(name, flags)) and not pods_refused_by_drain(pods, flags)
 
     def cordon(self, node: str | KubeObject) -> bool:
         """Mark a node unschedulable."""
@@ -341,6 +380,10 @@ class Kubectl:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_names([obj], namespace)
 
+    def _note_unmodelled(self, written: Iterable[KubeObject]) -> None:
+        found = find_unmodelled(written, self._plane.stored_objects("ConfigMap"))
+        self._execution.kubectl_calls.unmodelled |= found
+
     def _note_nodes(self) -> None:
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_nodes()
@@ -354,7 +397,9 @@ class Kubectl:
         execution, requests = self._execution, self._execution.kubectl_calls
         if why_not_enabled(granted.model, granted.state, action) is not None:
             requests.unchanged += 1
+            note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
             return False
+        note_call(execution.gaps, "")
         execution.run, earlier = granted, _pending_error_responses(granted)
         execution.advance(action)
         errors = (
@@ -375,10 +420,12 @@ class Kubectl:
             warnings.warn(RejectedRequestWarning(f"rejected: {message}"), stacklevel=4)
         return None
 
-    def _apply(self, manifest: AppliedManifest) -> bool | None:
+    def _apply(self, manifest: AppliedManifest, batch: tuple[AppliedManifest, ...]) -> bool | None:
         obj, plane = manifest.obj, self._plane
+        if is_placeholder(plane.stored_object(obj.kind, key_of(obj))) and not is_placeholder(obj):
+            self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))  # its fields are immutable
         if not isinstance(obj, Node):
-            return self._take(*grant_apply(self._execution, manifest))
+            return self._take(*grant_apply(self._execution, manifest, batch))
         if (machine := plane.machines.get(obj.metadata.name)) is None:
             like = plane.machines[plane.nodes[0]].node if plane.nodes else obj
             return self._join(as_registered(obj, like))
@@ -406,7 +453,7 @@ class Kubectl:
         def grant() -> Run[Any]:
             granted = allow_extra_operation(execution.run, PatchObject.kind(), patches=patches)
             is_watched = edit in known or not needs_more_informers(edit)
-            return granted if is_watched else replayed_from_start(granted)
+            return with_parts_for_edits(granted, is_new=not is_watched)
 
         action = PatchObject(patches.index(edit), edit.name, edit.summary())
         return bool(self._take(execution.with_raised_limit(edit, grant), action))
@@ -422,6 +469,7 @@ class Kubectl:
         result = wait_for_operations(self._execution, type(request).kind(), started)
         if pods := tuple(self._plane.stored_object("Pod", key) for key in result.blocked_pods):
             report_failed_call(BLOCKED_DRAIN, self._execution.run.state, objects=pods)
+            self._execution.has_seen_blocked_drain |= is_result_used(sys._getframe(2))
         return result
 
     def _object(self, call: str, obj: str | KubeObject, namespace: str | None) -> tuple[str, str]:
@@ -498,6 +546,28 @@ class Kubectl:
             )
         kind, namespace, name = matches[0]
         return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
+
+
+def _dropped_fields(edit: ObjectPatch) -> Iterator[str]:
+    """Yield the fields of a patch that the API server drops, since no strict validation applies."""
+    row, bodies = kind_by_name(edit.kind), [thaw(edit.body)]
+    if edit.type == "json":
+        writes = (e for e in bodies[0] if isinstance(e, dict) and e.get("op") in ("add", "replace"))
+        bodies = [_nested(str(e.get("path")).split("/")[1:], e.get("value")) for e in writes]
+    for body in (each for each in bodies if isinstance(each, dict)):
+        if row.has_status and "status" in body:
+            yield "status has no effect, because only the status subresource changes it"
+        struct = struct_name_of_kind(row)
+        for cause in validate_against_openapi(body, struct, strict=False) if struct else ():
+            if cause.reason == UNKNOWN_FIELD and "$" not in cause.field:  # not a patch directive
+                yield f"{cause.field} has no effect: {cause.message}"
+
+
+def _nested(path: Sequence[str], value: Any) -> Any:
+    """Return JSON data that has only this value, at the parts of a JSON pointer."""
+    for part in reversed(path):
+        value = [value] if part == "-" or part.isdecimal() else {part: value}
+    return value
 
 
 def _terminal_error_responses(observed: Iterable[Observation]) -> list[Response]:
