@@ -21,9 +21,12 @@ TOLERANCE = 3.0
 """The seconds by which one event may be late or early. The kubelet polls its runtime each second,
 and the model rounds to whole seconds."""
 
-NODE_TOLERANCE = 15.0
-"""The same for a node's condition, which depends on the phases of its heartbeat (10 seconds) and of
-the node lifecycle controller (5 seconds)."""
+NODE_TOLERANCE = 20.0
+"""The same for a node's condition. Its last heartbeat is up to 10 seconds old, and the controller
+may take 5 seconds to notice that one, and 5 to notice that no other has come."""
+
+BOOT_SECONDS = 10.0
+"""How long a real node may take to start its programs. In the model, they are running at once."""
 
 ORDER_TOLERANCE = 1.0
 """Real events that are closer have no order, because they reach the recorder by different paths."""
@@ -63,21 +66,22 @@ def differences(scenario: Scenario, real: Timeline, model: Timeline) -> set[str]
     ]
     pairs.sort(key=lambda pair: (pair.model, not pair.is_of_node, pair.real))
     return {
-        *_request_differences(real, model, pairs),
+        *_request_differences(scenario, real, model, pairs),
         *_missing_events(scenario, matched, pairs),
         *_order_differences(pairs),
-        *_time_differences(pairs),
+        *_time_differences(scenario, pairs),
     }
 
 
 def _request_differences(
-    real: Timeline, model: Timeline, pairs: list[_Pair]
+    scenario: Scenario, real: Timeline, model: Timeline, pairs: list[_Pair]
 ) -> Iterator[str]:
     if bool(real.outages) != bool(model.outages):
         yield f"requests fail only {'on real nodes' if real.outages else 'in the model'}"
         return
     in_real, in_model = (sum(e.end - e.start for e in each.outages) for each in (real, model))
     tolerance = TOLERANCE * max(len(model.outages), 1) + 0.1 * in_model
+    tolerance += _step_lag(scenario, scenario.seconds)
     if any(pair.is_of_node for pair in pairs):
         tolerance += NODE_TOLERANCE
     if abs(in_real - in_model) > tolerance:
@@ -152,16 +156,22 @@ def _order_differences(pairs: list[_Pair]) -> Iterator[str]:
             yield f"{first.role}: {second.what} precedes {first.what} on real nodes"
 
 
-def _time_differences(pairs: list[_Pair]) -> Iterator[str]:
+def _time_differences(scenario: Scenario, pairs: list[_Pair]) -> Iterator[str]:
     for index, pair in enumerate(pairs):
         lags = [earlier.lag for earlier in pairs[:index] if _may_cause(earlier, pair)]
         if not pair.role.startswith("new ") or pair.what in _CAUSED_BY_OTHER_PODS or not lags:
-            lags.append(0)  # a step of the scenario
+            lags += [0, _step_lag(scenario, pair.model)]
         tolerance = NODE_TOLERANCE if pair.is_of_node else TOLERANCE
         if pair.lag > max(lags) + tolerance:
             yield f"{pair.role}: {pair.what} later on real nodes"
         elif pair.lag < min(lags) - tolerance:
             yield f"{pair.role}: {pair.what} earlier on real nodes"
+
+
+def _step_lag(scenario: Scenario, second: float) -> float:
+    """Return how late a step up to this second may take effect on real nodes."""
+    has_booted = any(verb == "boot" and at <= second for at, verb, *_ in scenario.steps)
+    return BOOT_SECONDS if has_booted else 0
 
 
 def _may_cause(earlier: _Pair, later: _Pair) -> bool:
