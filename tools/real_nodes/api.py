@@ -70,7 +70,7 @@ class Api:
             "Connection": "close",
         }
         connection = http.client.HTTPSConnection(ADDRESS, PORT, context=self._tls)
-        connection.request(method, path, body and json.dumps(body), headers)
+        connection.request(method, path, json.dumps(body) if body else None, headers)
         response = connection.getresponse()
         if response.status >= 300:
             raise ApiError(f"{method} {path}: {response.read().decode()}")

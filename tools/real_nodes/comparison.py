@@ -85,7 +85,8 @@ def _request_differences(
     if any(pair.is_of_node for pair in pairs):
         tolerance += NODE_TOLERANCE
     if abs(in_real - in_model) > tolerance:
-        yield f"requests fail for longer {'on real nodes' if in_real > in_model else 'in the model'}"
+        where = "on real nodes" if in_real > in_model else "in the model"
+        yield f"requests fail for longer {where}"
 
 
 _Times = dict[_Occurrence, float]
@@ -181,7 +182,7 @@ def _may_cause(earlier: _Pair, later: _Pair) -> bool:
 
 def side_by_side(real: Timeline, model: Timeline) -> str:
     """Return a table of the seconds of all compared events."""
-    rows = [("", "real", "model")]
+    rows: list[tuple[str, ...]] = [("", "real", "model")]
     for role, in_real, in_model in _match_histories(real, model):
         times = in_model | in_real
         for key in sorted(times, key=times.__getitem__):
