@@ -6,7 +6,8 @@ endpoints to slices is in ``endpoint_slice_packing.py``, and topology hints are 
 
 The controller reads only from its caches, and skips a Service until they reflect its last writes
 for it. The garbage collector deletes the slices of a deleted Service. Only one address family is
-modelled.
+modelled. A pod whose Node is missing loses its endpoint at the next sync, which the deletion of the
+Node does not trigger.
 """
 
 from __future__ import annotations
