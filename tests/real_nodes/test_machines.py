@@ -45,7 +45,7 @@ def durations_of(scenario):
 
 def machine_of(scenario, folder, **declarations):
     class Played(KubeMachine):
-        manifests = write_manifests(scenario, folder)
+        manifests = write_manifests(scenario, folder, is_cold=scenario.cold)
         start_converged = True
         faults = {}
         user_operations = []

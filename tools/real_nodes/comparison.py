@@ -139,7 +139,7 @@ def _missing_events(
             ("in the model", in_model, in_real, max(lags)),
         ):
             for key, second in times.items():
-                is_cut_off = second + delay + TOLERANCE > scenario.seconds
+                is_cut_off = second + delay + _tolerance_of(role) > scenario.seconds
                 if key not in others and not is_cut_off and not _is_brief_fallback(key, times):
                     yield f"{role}: {key[0]} only {where}"
 
@@ -162,11 +162,15 @@ def _time_differences(scenario: Scenario, pairs: list[_Pair]) -> Iterator[str]:
         lags = [earlier.lag for earlier in pairs[:index] if _may_cause(earlier, pair)]
         if not pair.role.startswith("new ") or pair.what in _CAUSED_BY_OTHER_PODS or not lags:
             lags += [0, _step_lag(scenario, pair.model)]
-        tolerance = NODE_TOLERANCE if pair.is_of_node else TOLERANCE
+        tolerance = _tolerance_of(pair.role)
         if pair.lag > max(lags) + tolerance:
             yield f"{pair.role}: {pair.what} later on real nodes"
         elif pair.lag < min(lags) - tolerance:
             yield f"{pair.role}: {pair.what} earlier on real nodes"
+
+
+def _tolerance_of(role: str) -> float:
+    return NODE_TOLERANCE if role.startswith("node ") else TOLERANCE
 
 
 def _step_lag(scenario: Scenario, second: float) -> float:

@@ -17,8 +17,6 @@ from wavetank.stateful import KubeMachine
 ENDPOINT_LAG = 1
 """kube-proxy's ``minSyncPeriod``, which bounds its lag on an idle cluster."""
 
-DEFAULT_AGE = 20
-
 
 def behaviours_of(scenario: Scenario) -> dict[str, Behaviour]:
     """Declare to the model what the stub does on real nodes."""
@@ -31,9 +29,9 @@ def behaviours_of(scenario: Scenario) -> dict[str, Behaviour]:
     return behaviours
 
 
-def write_manifests(scenario: Scenario, folder: Path) -> Path:
-    """Write the objects that exist before second 0."""
-    objects = [scenario.service_manifest(), *([] if scenario.cold else _workload_objects(scenario))]
+def write_manifests(scenario: Scenario, folder: Path, *, is_cold: bool) -> Path:
+    """Write the objects with which the cluster starts."""
+    objects = [scenario.service_manifest(), *([] if is_cold else _workload_objects(scenario))]
     path = folder / "manifests.yaml"
     path.write_text(yaml.safe_dump_all(objects))
     return path
@@ -43,11 +41,15 @@ def _workload_objects(scenario: Scenario) -> list[Json]:
     return [*scenario.others, scenario.workload_manifest()]
 
 
+def _create_workload(scenario: Scenario, cluster: KubeMachine) -> None:
+    for each in _workload_objects(scenario):
+        cluster.kubectl.apply(each)
+
+
 def play(scenario: Scenario, cluster: KubeMachine, run_for: Callable[[int], object]) -> None:
     """Take the scenario's steps from second 0 to its end, and call ``run_for`` between them."""
     if scenario.cold:
-        for each in _workload_objects(scenario):
-            cluster.kubectl.apply(each)
+        _create_workload(scenario, cluster)
     now = 0
     for second, verb, *arguments in scenario.steps:
         if second > now:
@@ -88,30 +90,32 @@ def _deletion_order(scenario: Scenario, pod: Any) -> tuple[bool, Any]:
     return meta.deletion_timestamp is not None, order
 
 
-def age_to_match(scenario: Scenario, real: Timeline) -> int:
-    """Return for how long the containers must have run at second 0, to be like the real ones.
+def age_to_match(scenario: Scenario, real: Timeline) -> int | None:
+    """Return for how long the first container must have run at second 0, to be like the real one.
 
-    This matters only if they hang or exit at a certain age.
+    The result is None unless they hang or exit at a certain age.
     """
     keys = {key for each in scenario.behaviours.values() for key in each}
     if scenario.cold or not keys & {"hangs_after", "ends_after"}:
-        return DEFAULT_AGE
+        return None
     events = (event for history in real.histories for event in history.events)
-    return round(-max(e.second for e in events if e.second < 0 and e.what.endswith(" starts")))
+    return round(-min(e.second for e in events if e.second < 0 and e.what.endswith(" starts")))
 
 
 def replay(
-    scenario: Scenario, simulate: Callable[..., KubeMachine], folder: Path, age: int = DEFAULT_AGE
+    scenario: Scenario, simulate: Callable[..., KubeMachine], folder: Path, age: int | None
 ) -> Timeline:
     """Return the timeline of a plain test. ``simulate`` is the ``tank_simulation`` fixture."""
     cluster = simulate(
-        write_manifests(scenario, folder),
+        write_manifests(scenario, folder, is_cold=scenario.cold or age is not None),
         behaviours=behaviours_of(scenario),
         durations={"endpoints": ENDPOINT_LAG},
         check_model=False,
     )
-    starts = [started_at for _, _, started_at in _running_containers(cluster.state)]
-    cluster.run_for(max(0, max(starts, default=0) + age - cluster.state.clock))
+    if age is not None:
+        _create_workload(scenario, cluster)
+        cluster.run_until(lambda state: any(_running_containers(state)), within=60)
+        cluster.run_for(age)
     observer = _Observer(scenario, cluster.state)
     play(scenario, cluster, lambda seconds: cluster.run_until(observer.observe, within=seconds))
     return observer.timeline()
