@@ -67,7 +67,37 @@ def test_failed_requests(real, model, expected):
     assert differences(SCENARIO, timeline(outages=real), timeline(outages=model)) == expected
 
 
-WRONG_MODELS = {}
+def in_model(module, function, old, new):
+    return SourceEdit(f"wavetank.model.{module}", function, old, new)
+
+
+WRONG_MODELS = {
+    "a server keeps accepting": (
+        in_model("machines.listening", "closing_time", "sigterm is False", "sigterm is None"),
+        "graceful-shutdown",
+        "requests fail only on real nodes",
+    ),
+    "a preStop hook takes no time": (
+        in_model("kubelet.hooks", "pre_stop_seconds", "return ", "return 0 * "),
+        "tutorial-prestop-5",
+        "requests fail only in the model",
+    ),
+    "a preStop hook takes twice as long": (
+        in_model("kubelet.hooks", "pre_stop_seconds", "return ", "return 2 * "),
+        "tutorial-prestop-5",
+        "old pod: web exits earlier on real nodes",
+    ),
+    "probes count from the container's start": (
+        in_model("kubelet.probe_timers", "probe_timers", "== USUAL_PHASE", "is None"),
+        "liveness-default",
+        "new pod: ready only on real nodes",
+    ),
+    "sidecars stop in the order of their start": (
+        in_model("kubelet.termination", "next_containers_to_stop", "[-1:]", "[:1]"),
+        "sidecar-order",
+        "old pod: second exits precedes first exits on real nodes",
+    ),
+}
 
 
 @pytest.mark.slow

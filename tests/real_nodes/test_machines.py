@@ -5,9 +5,10 @@ the probes and the placement. So this holds for racy scenarios too.
 """
 
 import pytest
+from hypothesis import Phase
 from hypothesis.stateful import invariant, precondition, rule
 
-from tests.real_nodes.suite import CAUSES, SCENARIOS, real_timelines
+from tests.real_nodes.suite import SCENARIOS, real_timelines
 from tests.stateful.apps import run_test
 from tools.real_nodes.replay import behaviours_of, failure_at_client, play, write_manifests
 from tools.real_nodes.scenario import NAME
@@ -15,14 +16,12 @@ from wavetank.stateful import KubeMachine, requests_succeed
 
 pytestmark = pytest.mark.slow
 
-CHANGED_UPSTREAM = {
-    name
-    for cause in CAUSES
-    if "changed_in" in cause
-    for key in ("always", "racy")
-    for name, found in cause.get(key, {}).items()
-    if "requests fail only on real nodes" in found
+PASSES_DESPITE_REAL_FAILURES = {
+    "kubelet-single": "Kubernetes 1.35 keeps pods Ready through a restart of the kubelet",
+    "poststart-fails": "the model assumes that a postStart hook succeeds",
 }
+"""known_differences.yaml has the sources."""
+
 DURATION_NAMES = {"opens_after": "startup", "stops_in": "shutdown"}
 
 
@@ -84,7 +83,7 @@ def machine_of(scenario, folder, **declarations):
 FAILING = {
     name: each
     for name, each in SCENARIOS.items()
-    if has_real_failure(each) and name not in CHANGED_UPSTREAM
+    if has_real_failure(each) and name not in PASSES_DESPITE_REAL_FAILURES
 }
 
 
@@ -92,18 +91,18 @@ FAILING = {
 def test_a_machine_with_the_same_behaviours_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, behaviours=behaviours_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):
-        run_test(machine)
+        run_test(machine, phases=[Phase.generate])
 
 
 @pytest.mark.parametrize("name", [name for name, each in FAILING.items() if durations_of(each)])
 def test_a_machine_with_the_same_durations_fails(name, tmp_path):
     machine = machine_of(FAILING[name], tmp_path, durations=durations_of(FAILING[name]))
     with pytest.raises(AssertionError, match="requests to web fail"):
-        run_test(machine)
+        run_test(machine, phases=[Phase.generate])
 
 
-@pytest.mark.parametrize("name", ["tutorial-prestop-5", "startup-probe"])
-def test_such_a_machine_can_pass(name, tmp_path):
+@pytest.mark.parametrize("name", ["fallback", "startup-probe", *PASSES_DESPITE_REAL_FAILURES])
+def test_the_machine_passes_without_real_failures_and_for_the_exceptions(name, tmp_path):
     scenario = SCENARIOS[name]
-    assert not has_real_failure(scenario)
+    assert has_real_failure(scenario) == (name in PASSES_DESPITE_REAL_FAILURES)
     run_test(machine_of(scenario, tmp_path, behaviours=behaviours_of(scenario)))

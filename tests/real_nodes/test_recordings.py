@@ -31,7 +31,7 @@ def test_the_client_sent_requests_throughout_every_recording():
 
 def test_every_listed_difference_has_a_cause_and_a_scenario():
     for cause in CAUSES:
-        assert cause.keys() <= {"kubernetes", "model", "changed_in", "always", "racy"}
+        assert cause.keys() <= {"kubernetes", "model", "always", "racy"}
         assert cause["kubernetes"] and cause["model"]
         names = {*cause.get("always", ()), *cause.get("racy", ())}
         assert names and names <= SCENARIOS.keys()
