@@ -73,7 +73,7 @@ def in_model(module, function, old, new):
 
 WRONG_MODELS = {
     "a server keeps accepting": (
-        in_model("machines.listening", "closing_time", "sigterm is False", "sigterm is None"),
+        in_model("machines.listening", "closing_time", "is False", "is None"),
         "graceful-shutdown",
         "requests fail only on real nodes",
     ),
