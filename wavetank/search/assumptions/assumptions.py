@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
-from difflib import get_close_matches
 from functools import cached_property, partial
 from typing import Any
 
@@ -18,6 +17,7 @@ from wavetank.manifests.inventory.startup_times import observed_startup_seconds
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
+from wavetank.search.assumptions.drawn_placement import with_fewer_moves
 from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
     CLUSTER_DURATIONS,
@@ -42,7 +42,7 @@ class Assumptions:
     """How a run differs from the luckiest one, in which every duration is at its lower end.
 
     - ``longest``: the durations that are at their upper end.
-    - ``placement``: the label of a packed placement, or "" for the scheduler's own choice.
+    - ``placement``: the label of a placement, or "" for the scheduler's own choice.
     - ``seconds``: exact values instead, by a duration's name or by ``name namespace/workload``.
     - ``closes_ports``: servers close their ports at SIGTERM, unless the test declares otherwise.
     - ``chosen``: values within the ranges, by a duration's name and the key of a workload or a
@@ -84,6 +84,7 @@ class Assumptions:
         """Yield the assumptions with one of them left out."""
         if self.placement:
             yield evolve(self, placement="")
+            yield from (evolve(self, placement=each) for each in with_fewer_moves(self.placement))
         for name in dict.fromkeys(each.partition(" ")[0] for each in self.chosen):
             others = {k: n for k, n in self.chosen.items() if not k.startswith(f"{name} ")}
             yield evolve(self, chosen=FrozenMap(others))
@@ -152,15 +153,19 @@ class AssumptionSpace:
 
     @cached_property
     def worst(self) -> WorstPlacements:
-        """The packed placements, and what their search has left out."""
+        """The unlucky placements, and what their search has left out."""
         if PLACEMENT not in self.vary:
             return WorstPlacements()
         return worst_placements(self._model, self._restrict(self._unplaced), self._warm_ups)
 
     @cached_property
     def placements(self) -> dict[str, Placement]:
-        """The packed placements, by their labels."""
+        """The unlucky placements, by their labels."""
         return {each.label: each for each in self.worst.placements}
+
+    def placement_under(self, assumptions: Assumptions) -> Placement | None:
+        """Return the placement of one run, or None for the scheduler's own."""
+        return self.worst.named(assumptions.placement) if assumptions.placement else None
 
     def alternatives(self) -> list[Assumptions]:
         """Return the main assumptions after the luckiest: the timings, and then the placements."""
@@ -240,10 +245,8 @@ class AssumptionSpace:
 
         Containers start at once during the warm-up, which stands for the time before the test.
         """
-        # A stored label may be gone since the manifests changed. The most similar one replaces it.
-        label = assumptions.placement
-        labels = get_close_matches(label, self.placements, n=1, cutoff=0) if label else ()
-        config = self.placements[labels[0]].config if labels else self.config
+        placement = self.placement_under(assumptions)
+        config = self.config if placement is None else placement.config
         is_varied = DURATIONS in self.vary and assumptions != LUCKIEST
         pick, accepts = (
             partial(self.seconds, assumptions),

@@ -71,7 +71,7 @@ class PackingProblem:
         moved: set[str] = set()
         for name, workload in self.workloads.items():
             pods = [p for p in workload.pods if p.spec.node_name and p.metadata.uid not in bound]
-            if pods and not _is_pinned(workload) and _selector_of(workload) is not None:
+            if pods and not is_pinned(workload) and _selector_of(workload) is not None:
                 self.movable[name] = [self._group_of(name, pod) for pod in pods]
                 moved.update(map(key_of, pods))
         self._bound = [pod for pod in settled.objects(Pod) if pod.spec.node_name and is_active(pod)]
@@ -100,7 +100,7 @@ class PackingProblem:
         groups = [
             _without_pod_affinity(self._group_of(name, each.pods[0]))
             for name, each in self.workloads.items()
-            if not _is_pinned(each)
+            if not is_pinned(each)
         ]
         numbers: dict[Hashable, int] = {}
         admitted, kind = {}, {}
@@ -189,7 +189,7 @@ class PackingProblem:
         checker = PlacementChecker(self._problem_with(self._bound))
         for name, count in replicas.items():
             workload = self.workloads[name]
-            if count < 2 or workload.owner is None or _is_pinned(workload):
+            if count < 2 or workload.owner is None or is_pinned(workload):
                 continue
             pods = [self._group_of(name, pod) for pod in workload.pods]
             own = {(pod.metadata.name, pod.spec.node_name) for pod in workload.pods}
@@ -247,7 +247,7 @@ def _counted_surge(workload: WorkloadPods) -> int:
     ).max_surge
 
 
-def _is_pinned(workload: WorkloadPods) -> bool:
+def is_pinned(workload: WorkloadPods) -> bool:
     """Return whether its template sets nodeName, so that no scheduler sees its pods."""
     template = getattr(getattr(workload.owner, "spec", None), "template", None)
     return template is not None and bool(template.spec.node_name)

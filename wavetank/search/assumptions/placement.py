@@ -1,13 +1,14 @@
 """The worst placements of pods that the hard constraints allow, as start configurations.
 
-Each is a configuration whose own scheduler packs, so the filters decide what is legal, and rollouts
-and rescheduling pack too. A search costs a pass for each, so one is returned only if it adds
-something. There are three sources:
+A search costs a pass for each, so one is returned only if it adds something. In the first four
+kinds the scheduler packs, so the filters decide what is legal, and later pods are packed too.
 
 1. Greedy packing, from one node of each class. It counts if losing that node or its zone loses pods
    that are together nowhere in the default placement, nor in an earlier one.
 2. A solver's plan, for the workloads that greedy packing leaves less concentrated than they can be.
 3. Greedy packing that adds nothing at the start, but would after a rollout or a scale-up.
+4. Packing from the last node of a zone that can be lost, because its nodes are evicted in turn.
+5. What earlier rollouts and drains leave (``placement_history.py``).
 
 Each candidate is run until it settles. One that does worse than the default there is dropped.
 """
@@ -16,6 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from difflib import get_close_matches
 from functools import reduce
 from itertools import islice
 from operator import or_
@@ -28,23 +30,29 @@ from wavetank.core.variants.restrictions import cluster_config, with_cluster_con
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.grouping import is_tied_to_node
+from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Model
 from wavetank.model.scheduler.config import PlannedPods
+from wavetank.search.assumptions.drawn_placement import is_drawn, places_of
 from wavetank.search.assumptions.layouts import NODE, ZONE, Domain, Layout, layout_of
 from wavetank.search.assumptions.packing_problem import Goals, PackingProblem
 from wavetank.search.assumptions.packing_scheduler import with_packing
-from wavetank.search.assumptions.placement_text import explain_packing
+from wavetank.search.assumptions.placement_history import HistorySearch
+from wavetank.search.assumptions.placement_text import HISTORY, explain_packing
+from wavetank.search.assumptions.pod_moves import PodMoves
 
 MAX_CLASSES = 4
 """The number of classes of nodes, and of zones, that are tried. The largest come first."""
 
+_PACKS_LATER = "scheduled by preference"
+
 
 @frozen
 class Placement:
-    """A start configuration that packs pods.
+    """A start configuration with another placement than the scheduler's own.
 
     - ``config``: the configuration, of the same type as the given one.
     - ``label``: a short description that no other has, such as ``packed on node n1``.
@@ -54,21 +62,47 @@ class Placement:
     label: str
     _targets: tuple[Domain, ...] = field(repr=False)
     _given_pods: frozenset[str] = field(repr=False)
+    _history: str = field(default="", repr=False)
 
     def explain(self, state: Any) -> str:
         """Return which pods are together in this state, and how a real cluster gets there.
 
         Each sentence is on its own line. Pass the state before the fault, if it moves the pods.
         """
-        return explain_packing(control_plane_of(state), self._targets, self._given_pods)
+        if not self._targets:
+            return self._history
+        plane = control_plane_of(state)
+        return explain_packing(plane, self._targets, self._given_pods, self._history)
 
 
 @frozen
 class WorstPlacements:
-    """The ``placements`` that were found, and the ``gaps``: why a worse one may exist."""
+    """The ``placements`` that were found, and the ``gaps``: the limits that their search reached.
+
+    ``moves`` leads to any other placement of ``config``. It is None if there is only one, or if the
+    pods of a run are not placed before it starts.
+    """
 
     placements: tuple[Placement, ...] = ()
     gaps: tuple[str, ...] = ()
+    moves: PodMoves | None = field(default=None, eq=False, repr=False)
+    config: Any = field(default=None, repr=False)
+
+    def named(self, label: str) -> Placement | None:
+        """Return the placement with a stored label, or None for the scheduler's own.
+
+        The manifests may have changed. A drawn placement must still be legal, and the most similar
+        label replaces any other.
+        """
+        if is_drawn(label):
+            if self.moves is None or (places := places_of(self.moves, label)) is None:
+                return None
+            config = self.moves.config_with(self.config, places)
+            return Placement(config, label, (), frozenset(), f"Pods were {label}.\n{HISTORY}")
+        known = {each.label: each for each in self.placements}
+        # Stored labels also say "packed" for a scheduler that packs only later.
+        known = {name.replace(_PACKS_LATER, "packed"): each for name, each in known.items()} | known
+        return next((known[each] for each in get_close_matches(label, known, 1, 0)), None)
 
 
 def worst_placements(
@@ -86,7 +120,7 @@ def worst_placements(
     if len(control_plane_of(start).objects("Node")) < 2:
         return WorstPlacements()
     search = _Search(model, config, cluster, start, states)
-    return WorstPlacements(search.placements(), tuple(search.gaps()))
+    return WorstPlacements(search.placements(), tuple(search.gaps()), search.moves, config)
 
 
 @frozen
@@ -148,6 +182,10 @@ class _Search:
         self.peak: Counter[tuple[str, str]] = Counter()
         self.found: list[tuple[Placement, Layout]] = []
         self._cover(layout_of(self.default.plane))
+        self.moves, self.history_gaps = None, list[str]()
+        is_from_dump = cluster.is_imported or any(map(controller_of, cluster.running or ()))
+        if cluster.warm_up and self.default.is_converged and not is_from_dump:
+            self.moves = PodMoves(self.default.plane)
 
     def placements(self) -> tuple[Placement, ...]:
         accepted, unused = [], []
@@ -169,11 +207,16 @@ class _Search:
             self._cover_later(targets)
         for config, targets in unused:
             if gains := self._cover_later(targets):
-                self._accept(config, _describe(gains), gains, {})
+                self._accept(config, _describe(gains, _PACKS_LATER), gains, {})
+        if self.cluster.faults.get("lose_zone"):
+            self._add_last_of_zones()
+        if self.moves is not None and self.moves.spread:
+            self._add_histories(self.moves)
         return tuple(placement for placement, _ in self.found)
 
     def gaps(self) -> Iterator[str]:
         """Yield the limits that the search has reached."""
+        yield from self.history_gaps
         if self.problem.was_undecided:
             yield "the solver reached its work limit"
         for level, tried in self.classes.items():
@@ -186,9 +229,12 @@ class _Search:
         self, first: Domain, planned: tuple[PlannedPods, ...] = ()
     ) -> tuple[Any, Layout] | None:
         """Return a packing configuration and its layout; None if its pods fail to start."""
-        nodes, default = self.problem.nodes, self.default
+        nodes = self.problem.nodes
         node = next(each for each in nodes if each.metadata.name == first.nodes[0])
-        config = with_packing(self.config, node, nodes, planned)
+        return self._started(with_packing(self.config, node, nodes, planned))
+
+    def _started(self, config: Any) -> tuple[Any, Layout] | None:
+        default = self.default
         if self.is_at_rest:
             return config, layout_of(default.plane)
         states = WarmUps(self.model).states(with_cluster_config(config, warm_up=0))
@@ -201,10 +247,36 @@ class _Search:
             config = with_cluster_config(config, warm_up=packed.rounds)
         return config, layout_of(packed.plane)
 
-    def _accept(self, config: Any, label: str, targets: Iterable[Domain], layout: Layout) -> None:
+    def _add_last_of_zones(self) -> None:
+        """The node controller taints the nodes of a lost zone one by one, so the last waits most."""
+        nodes = {each.metadata.name: each for each in self.problem.nodes}
+        for zone in self.classes[ZONE]:
+            last = max(zone.nodes)
+            if any(by_node[last] for _, layout in self.found for by_node in layout.values()):
+                continue
+            ranked = [nodes[name] for name in sorted(nodes, reverse=True)]
+            if candidate := self._started(with_packing(self.config, nodes[last], ranked)):
+                target = Domain(NODE, last, (last,))
+                label = f"{_PACKS_LATER} {target}, the last of zone {zone.name}"
+                self._accept(candidate[0], label, [target], candidate[1])
+
+    def _add_histories(self, moves: PodMoves) -> None:
+        layouts = [layout_of(self.default.plane), *(layout for _, layout in self.found)]
+        search = HistorySearch(moves, layouts)
+        for history in search.worst():
+            config, layout = self._started(moves.config_with(self.config, history.places)) or (0, {})
+            if all(layout.get(name) == Counter(history.places[name]) for name in moves.spread):
+                self._accept(config, history.label, self.problem.domains, layout, history.explain())
+            else:
+                self.history_gaps.append(f"the cluster does not start with pods {history.label}")
+        self.history_gaps += search.gaps
+
+    def _accept(
+        self, config: Any, label: str, targets: Iterable[Domain], layout: Layout, history: str = ""
+    ) -> None:
         if repeats := sum(each.label.partition(" (")[0] == label for each, _ in self.found):
             label += f" ({repeats + 1})"
-        placement = Placement(config, label, tuple(dict.fromkeys(targets)), self.given)
+        placement = Placement(config, label, tuple(dict.fromkeys(targets)), self.given, history)
         self.found.append((placement, layout))
         self._cover(layout)
 
@@ -343,5 +415,5 @@ class _Search:
             self._accept(config, label, reached.values(), layout)
 
 
-def _describe(targets: Iterable[Domain]) -> str:
-    return "packed " + " and ".join(map(str, targets))
+def _describe(targets: Iterable[Domain], verb: str = "packed") -> str:
+    return f"{verb} {' and '.join(map(str, targets))}"

@@ -19,17 +19,20 @@ from wavetank.search.assumptions.layouts import Domain, failure_domains, pods_by
 MAX_LISTED = 4
 """The number of workloads that get a sentence each."""
 
-_HISTORY = (
+HISTORY = (
     "A real cluster gets there if the other nodes were full, cordoned or not yet there when the "
     "pods were scheduled; nothing moves them back."
 )
 
 
-def explain_packing(plane: ControlPlane, targets: Sequence[Domain], given: Collection[str]) -> str:
+def explain_packing(
+    plane: ControlPlane, targets: Sequence[Domain], given: Collection[str], history: str = ""
+) -> str:
     """Return the explanation, one sentence on each line.
 
     ``targets`` are the domains that were packed. ``given`` has the UIDs of the pods that were bound
-    from the start, whose places need no explanation.
+    from the start, whose places need no explanation. ``history`` says how a real cluster gets there,
+    if not by packing.
     """
     nodes = {node.metadata.name: node for node in plane.objects(Node)}
     levels = {each.level for each in targets}
@@ -68,8 +71,8 @@ def explain_packing(plane: ControlPlane, targets: Sequence[Domain], given: Colle
         if pod.spec.node_name in nodes
         for constraint in _overridden_constraints(pod, placed, nodes)
     }
-    lines.append(_HISTORY)
-    if any(hard_spread_constraints(pods[0].spec) for _, pods in shared.values()):
+    lines.append(history or HISTORY)
+    if not history and any(hard_spread_constraints(pods[0].spec) for _, pods in shared.values()):
         lines.append(
             "DoNotSchedule allows this: maxSkew is checked only when a pod is scheduled, and "
             "counts the old pods of a rollout unless matchLabelKeys has pod-template-hash."

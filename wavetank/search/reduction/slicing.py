@@ -77,18 +77,29 @@ def with_placement(
         if not is_terminal(pod):
             used[pod.spec.node_name].update(pod_requests(pod))
     running = [obj for unit in graph.workloads if unit in kept for obj in _adopted(graph, unit)]
-    objects = {kind_and_key_of(each): each for each in sliced.objects}
-    if is_pvc_binding_enabled(sliced):
-        known = {kind_and_key_of(each): each for each in sliced.assumed_objects} | objects
-        objects |= {kind_and_key_of(e): e for e in _claims(graph.plane, running, known)}
     names = [each.metadata.name for each in sliced.nodes if used[each.metadata.name]]
     return evolve(
-        sliced,
+        _with_running(graph.plane, sliced, running),
         nodes=tuple(_with_fewer_slots(each, used[each.metadata.name]) for each in sliced.nodes),
-        objects=tuple(objects.values()),
-        running=(*(sliced.running or ()), *running),
         static_pods=(*sliced.static_pods, *(_stand_in(name, used[name]) for name in names)),
     )
+
+
+def with_bound_pods(plane: ControlPlane, config: KubeConfig, pods: list[Pod]) -> KubeConfig:
+    """Return the configuration that starts with these pods of the workloads of ``plane``."""
+    owners = {owner.uid for owner in map(controller_of, pods) if owner}
+    stored = plane.stored_objects("ReplicaSet")
+    sets = (each for each in stored if each.metadata.uid in owners and controller_of(each))
+    return _with_running(plane, config, [_for_adoption(plane, each) for each in (*sets, *pods)])
+
+
+def _with_running(plane: ControlPlane, config: KubeConfig, running: list[Any]) -> KubeConfig:
+    objects = {kind_and_key_of(each): each for each in config.objects}
+    if is_pvc_binding_enabled(config):
+        known = {kind_and_key_of(each): each for each in config.assumed_objects} | objects
+        objects |= {kind_and_key_of(each): each for each in _claims(plane, running, known)}
+    running = [*(config.running or ()), *running]
+    return evolve(config, objects=tuple(objects.values()), running=tuple(running))
 
 
 def has_same_placement(plane: ControlPlane, kept: Collection[Unit]) -> bool:
@@ -133,11 +144,14 @@ def representative_nodes(room: Room, kept: Collection[Unit]) -> set[str]:
 def _adopted(graph: DependencyGraph, unit: Unit) -> Iterator[Any]:
     """Yield a workload's ReplicaSets and pods, as ``KubeConfig.running`` has them."""
     for obj in unit.stored if unit.obj.kind not in (*_JOB_KINDS, Pod.kind) else ():
-        owner = controller_of(obj)
         is_live = isinstance(obj, Pod) and not is_terminal(obj) and not is_deleting(obj)
-        if owner is not None and (obj.kind == "ReplicaSet" or is_live):
-            key = f"{obj.metadata.namespace}/{owner.name}"
-            yield owned_by(obj, graph.plane.stored_object(owner.kind, key))
+        if controller_of(obj) is not None and (obj.kind == "ReplicaSet" or is_live):
+            yield _for_adoption(graph.plane, obj)
+
+
+def _for_adoption(plane: ControlPlane, obj: Any) -> Any:
+    owner, namespace = controller_of(obj), obj.metadata.namespace
+    return owned_by(obj, owner and plane.stored_object(owner.kind, f"{namespace}/{owner.name}"))
 
 
 def _claims(plane: ControlPlane, running: list[Any], configured: dict[str, Any]) -> Iterator[Any]:

@@ -47,7 +47,7 @@ def _assumed(
 ) -> Iterator[str]:
     if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
         yield f"{space.describe_durations(assumptions)}; the durations option changes these"
-    if placement := space.placements.get(assumptions.placement):
+    if placement := space.placement_under(assumptions):
         model, actions = failure.run.model, failure.run.actions
         last = max((n for n, each in enumerate(actions) if is_disturbance(model, each)), default=0)
         before = Run(model, failure.run.config, test.setup().unchecked)

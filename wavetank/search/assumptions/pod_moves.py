@@ -1,0 +1,240 @@
+"""Moves the pods of a converged cluster as rollouts, drains and deletions would, without a run.
+
+A new pod may take any node that the scheduler's filters allow. The result is a configuration that
+starts with the pods bound there, since a first deployment cannot reach every such placement.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, TypeAlias
+
+from attrs import evolve
+
+from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.invariants.feasibility import ZONE_LABEL, PodGroup, StorageIndex, build_problem
+from wavetank.invariants.feasibility.grouping import with_volume_requirements
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import hard_spread_constraints
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.selectors import Taint, matches
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.search.assumptions.layouts import NODE, pods_by_workload
+from wavetank.search.assumptions.packing_problem import is_pinned
+from wavetank.search.reduction.slicing import with_bound_pods
+
+Places: TypeAlias = Mapping[str, tuple[str, ...]]
+"""By workload, the node of each of its pods."""
+
+_CORDON = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+_STORAGE_KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
+
+
+class PodMoves:
+    """The moves in one converged cluster. Each returns new places, or None if it does not end.
+
+    - ``usual``: the scheduler's own places for the ``workloads`` whose pods can move.
+    - ``spread``: those of them with a hard topology spread constraint.
+    - ``work``: the number of pods that have been placed or checked so far.
+    """
+
+    def __init__(self, plane: ControlPlane) -> None:
+        self._plane, self.work = plane, 0
+        self.zones = {key_of(e): e.metadata.labels.get(ZONE_LABEL) for e in plane.objects(Node)}
+        self.workloads = {
+            name: each
+            for name, each in pods_by_workload(plane).items()
+            if each.owner and each.owner.kind not in ("Job", "CronJob") and not is_pinned(each)
+            if all(pod.spec.node_name for pod in each.pods)
+        }
+        stored = [each for kind in _STORAGE_KINDS for each in plane.objects(kind)]
+        self._storage = StorageIndex(stored) if plane.objects("PersistentVolume") else None
+        self._groups = {
+            name: [self._group_of(name, pod) for pod in each.pods]
+            for name, each in self.workloads.items()
+        }
+        self.usual: Places = {
+            name: tuple(pod.spec.node_name for pod in each.pods)
+            for name, each in self.workloads.items()
+        }
+        self.spread = [n for n, g in self._groups.items() if hard_spread_constraints(g[0].spec)]
+        self._checkers: dict[str, PlacementChecker] = {}
+
+    def _group_of(self, name: str, pod: Pod) -> PodGroup:
+        meta = pod.metadata
+        group = PodGroup(name, 1, meta.namespace, meta.labels, evolve(pod.spec, node_name=""))
+        return with_volume_requirements(group, self._storage)
+
+    def config_with(self, config: Any, places: Places) -> Any:
+        """Return the configuration that starts with the pods in these places."""
+        pods = (
+            evolve(pod, spec=evolve(pod.spec, node_name=node))
+            for name, nodes in places.items()
+            for pod, node in zip(self.workloads[name].pods, nodes, strict=True)
+        )
+        cluster = cluster_config(config)
+        assert cluster is not None
+        bound = with_bound_pods(self._plane, cluster, list(pods))
+        return with_cluster_config(
+            config, objects=bound.objects, running=bound.running, adopts_running=True
+        )
+
+    def after_deletions(self, wanted: Places, *, is_exact: bool) -> Places | None:
+        """Delete the pods that are ``wanted`` elsewhere, and schedule their replacements there.
+
+        Unless ``is_exact``, a pod that does not fit there takes another node.
+        """
+        with self._cluster(self.usual) as cluster:
+            waiting = [
+                (name, index, node)
+                for name, nodes in wanted.items()
+                for index, node in enumerate(nodes)
+                if node != self.usual[name][index]
+            ]
+            for name, index, _ in waiting:
+                cluster.remove(name, index)
+            while waiting:
+                left = [(n, i, node) for n, i, node in waiting if not cluster.add(n, i, [node])]
+                if left == waiting and (is_exact or not cluster.add(*left.pop()[:2], self.zones)):
+                    return None
+                waiting = left
+            return cluster.places()
+
+    def after_drain(self, places: Places, node: str, level: str) -> Places | None:
+        """Drain and uncordon a node. The replacements gather in one domain of the ``level``.
+
+        The user gives up on a workload if its budget allows no eviction, or a replacement waits.
+        """
+        waiting = []
+        with self._cluster(places, cordoned=node) as cluster:
+            for name in sorted(places, key=lambda each: each not in self.spread):
+                evicted = [index for index, each in enumerate(places[name]) if each == node]
+                for index in evicted if evicted and self._may_evict(name) else ():
+                    cluster.remove(name, index)
+                    if not cluster.add(name, index, self._ranked(name, places, level)):
+                        waiting.append((name, index))
+                        break
+            drained = cluster.places()
+        with self._cluster(drained) as cluster:
+            is_done = all(cluster.add(name, index, [node, *self.zones]) for name, index in waiting)
+            return cluster.places() if is_done else None
+
+    def after_rollouts(self, places: Places, level: str) -> Places:
+        """Roll out each Deployment with a hard spread constraint, unless it would get stuck."""
+        for name in self.spread:
+            owner = self.workloads[name].owner
+            if owner.kind == "Deployment" and owner.spec.strategy.type == "RollingUpdate":
+                places = self._after_rollout(places, name, level) or places
+        return places
+
+    def _after_rollout(self, places: Places, name: str, level: str) -> Places | None:
+        """Old pods go first where the Deployment has the most pods.
+
+        Source: ``getPodsRankedByRelatedPodsOnSameNode`` (pkg/controller/replicaset/replica_set.go).
+        """
+        spec, old, new = self.workloads[name].owner.spec, list(places[name]), list[str]()
+        replicas, ranked = len(old), self._ranked(name, places, level)
+        limits = ResolvedStrategy.of(
+            replicas, spec.strategy.max_surge, spec.strategy.max_unavailable
+        )
+        group = self._groups[name][0]
+        outdated = evolve(group, labels=group.labels.set("pod-template-hash", "old"))
+        with self._cluster({**places, name: ("",) * replicas}) as cluster:
+            for node in old:
+                cluster.checker.place(outdated, node)
+            batch = max(limits.max_unavailable, 1)
+            while True:
+                while len(new) < min(replicas, replicas + limits.max_surge - len(old)) and (
+                    node := cluster.add(name, len(new), ranked)
+                ):
+                    new.append(node)
+                if not old or len(old) + len(new) <= replicas - limits.max_unavailable:
+                    break
+                related = Counter((*old, *new))
+                old.sort(key=lambda each: (-related[each], ranked.index(each)))
+                for node in old[:batch]:
+                    cluster.checker.place(outdated, node, -1)
+                old, batch = old[batch:], 1
+            for node in old:
+                cluster.checker.place(outdated, node, -1)
+            return cluster.places() if len(new) == replicas and not old else None
+
+    def _ranked(self, name: str, places: Places, level: str) -> list[str]:
+        """Return the nodes with the most pods of a spread workload first. Others leave it room."""
+        if name not in self.spread:
+            taken = Counter(node for each in self.spread for node in places[each])
+            return sorted(self.zones, key=taken.__getitem__)
+        on_node, in_zone = Counter(places[name]), Counter(map(self.zones.get, places[name]))
+
+        def rank(node: str) -> tuple[int, int]:
+            counts = -on_node[node], -in_zone[self.zones[node]]
+            return counts if level == NODE else counts[::-1]
+
+        return sorted(self.zones, key=rank)
+
+    def _may_evict(self, name: str) -> bool:
+        group = self._groups[name][0]
+        allowed = [
+            each.status.disruptions_allowed
+            for each in self._plane.objects("PodDisruptionBudget")
+            if each.metadata.namespace == group.namespace
+            and matches(each.spec.selector, group.labels)
+        ]
+        return len(allowed) < 2 and all(allowed)
+
+    @contextmanager
+    def _cluster(self, places: Places, cordoned: str = "") -> Iterator[_Cluster]:
+        """Lend the cluster with its pods in these places."""
+        if cordoned not in self._checkers:
+            moving = {key_of(pod) for each in self.workloads.values() for pod in each.pods}
+            pods = (p for p in self._plane.objects(Pod) if p.spec.node_name and is_active(p))
+            nodes = (
+                evolve(e, spec=evolve(e.spec, taints=(*e.spec.taints, _CORDON)))
+                if key_of(e) == cordoned
+                else e
+                for e in self._plane.objects(Node)
+            )
+            fixed = [pod for pod in pods if key_of(pod) not in moving]
+            problem = build_problem(nodes, fixed, whole=True, storage=self._storage)
+            self._checkers[cordoned] = PlacementChecker(problem)
+        cluster = _Cluster(self._checkers[cordoned], self._groups, places)
+        self.work += len(self.zones) + sum(map(len, places.values()))
+        cluster.count_pods(1)
+        yield cluster
+        cluster.count_pods(-1)
+
+
+class _Cluster:
+    """A ``checker`` and the places of the pods that move in it. A pending pod is on ""."""
+
+    def __init__(
+        self, checker: PlacementChecker, groups: Mapping[str, Sequence[PodGroup]], places: Places
+    ) -> None:
+        self.checker, self._groups = checker, groups
+        self._nodes = {name: list(nodes) for name, nodes in places.items()}
+
+    def places(self) -> Places:
+        return {name: tuple(nodes) for name, nodes in self._nodes.items()}
+
+    def count_pods(self, count: int) -> None:
+        for name, nodes in self._nodes.items():
+            for group, node in zip(self._groups[name], nodes, strict=True):
+                if node:
+                    self.checker.place(group, node, count)
+
+    def remove(self, name: str, index: int) -> None:
+        self.checker.place(self._groups[name][index], self._nodes[name][index], -1)
+        self._nodes[name][index] = ""
+
+    def add(self, name: str, index: int, nodes: Iterable[str]) -> str:
+        """Put a pending pod on the first of the nodes that takes it, and return that node or ""."""
+        group = self._groups[name][index]
+        if node := next((each for each in nodes if not self.checker.objection(group, each)), ""):
+            self.checker.place(group, node)
+            self._nodes[name][index] = node
+        return node
