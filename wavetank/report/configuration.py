@@ -67,7 +67,7 @@ def describe_cluster(config: KubeConfig) -> Iterator[str]:
             size = "" if replicas is None else f" ({format_count(replicas, 'replica')})"
             yield f"{obj.kind} {obj.metadata.name}{size}"
     if config.warm_up:
-        yield "already running, as dumped" if config.adopts_running else "already running"
+        yield "already running on given nodes" if config.adopts_running else "already running"
 
 
 def _non_default_settings(config: Any) -> Iterator[str]:

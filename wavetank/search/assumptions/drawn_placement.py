@@ -1,4 +1,4 @@
-"""Placements that are drawn at random. The label says where the pods are, and is all that is stored.
+"""Placements that are drawn at random. Only the label is stored, which says where the pods are.
 
 ``moved to n1, n1 (Deployment web); n3 (Deployment api)`` gives the node of each pod of two
 workloads. The other workloads are where the scheduler puts them.

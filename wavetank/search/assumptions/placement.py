@@ -79,14 +79,15 @@ class Placement:
 class WorstPlacements:
     """The ``placements`` that were found, and the ``gaps``: the limits that their search reached.
 
-    ``moves`` leads to any other placement of ``config``. It is None if there is only one, or if the
-    pods of a run are not placed before it starts.
+    ``moves`` leads to any other placement of ``config``. It is None if there is only one, or for the
+    reason in ``fixed_because``.
     """
 
     placements: tuple[Placement, ...] = ()
     gaps: tuple[str, ...] = ()
     moves: PodMoves | None = field(default=None, eq=False, repr=False)
     config: Any = field(default=None, repr=False)
+    fixed_because: str = ""
 
     def named(self, label: str) -> Placement | None:
         """Return the placement with a stored label, or None for the scheduler's own.
@@ -120,7 +121,8 @@ def worst_placements(
     if len(control_plane_of(start).objects("Node")) < 2:
         return WorstPlacements()
     search = _Search(model, config, cluster, start, states)
-    return WorstPlacements(search.placements(), tuple(search.gaps()), search.moves, config)
+    placements, gaps = search.placements(), tuple(search.gaps())
+    return WorstPlacements(placements, gaps, search.moves, config, search.fixed_because)
 
 
 @frozen
@@ -182,10 +184,12 @@ class _Search:
         self.peak: Counter[tuple[str, str]] = Counter()
         self.found: list[tuple[Placement, Layout]] = []
         self._cover(layout_of(self.default.plane))
-        self.moves, self.history_gaps = None, list[str]()
-        is_from_dump = cluster.is_imported or any(map(controller_of, cluster.running or ()))
-        if cluster.warm_up and self.default.is_converged and not is_from_dump:
-            self.moves = PodMoves(self.default.plane)
+        self.fixed_because, self.history_gaps = "", list[str]()
+        if cluster.is_imported or any(map(controller_of, cluster.running or ())):
+            self.fixed_because = "the pods of a dump stay on their nodes"
+        elif not self.default.is_converged or cluster.warm_up < self.default.rounds:
+            self.fixed_because = "runs do not start converged"
+        self.moves = None if self.fixed_because else PodMoves(self.default.plane)
 
     def placements(self) -> tuple[Placement, ...]:
         accepted, unused = [], []
@@ -248,7 +252,7 @@ class _Search:
         return config, layout_of(packed.plane)
 
     def _add_last_of_zones(self) -> None:
-        """The node controller taints the nodes of a lost zone one by one, so the last waits most."""
+        """The nodes of a lost zone are tainted one by one, so the last is latest."""
         nodes = {each.metadata.name: each for each in self.problem.nodes}
         for zone in self.classes[ZONE]:
             last = max(zone.nodes)
@@ -264,7 +268,8 @@ class _Search:
         layouts = [layout_of(self.default.plane), *(layout for _, layout in self.found)]
         search = HistorySearch(moves, layouts)
         for history in search.worst():
-            config, layout = self._started(moves.config_with(self.config, history.places)) or (0, {})
+            config = moves.config_with(self.config, history.places)
+            config, layout = self._started(config) or (config, {})
             if all(layout.get(name) == Counter(history.places[name]) for name in moves.spread):
                 self._accept(config, history.label, self.problem.domains, layout, history.explain())
             else:

@@ -23,7 +23,6 @@ from wavetank.model.api.selectors import find_untolerated_taint
 from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.quota_usage import parse_quota_entries, quota_usage_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 from wavetank.model.scheduler.snapshot import matches_required_node_affinity, pod_requests
 from wavetank.search.reduction.dependencies import DependencyGraph, Unit, has_volumes
 from wavetank.search.reduction.reads import ClaimReads
@@ -31,8 +30,8 @@ from wavetank.search.timelines.disturbances import image_repository
 
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 
-MAX_OVERLAPPING_JOBS = 16
-"""The Jobs that one CronJob is taken to run at once, if it allows that: 900 s, every minute."""
+MIN_SCHEDULE_SECONDS = 60
+"""The shortest interval of a cron schedule."""
 
 _ABOVE_ALL_CLASSES = 2**31
 _NODE_POOL_OPERATIONS = ("replace_node", "upgrade_nodes", "delete_node")
@@ -46,15 +45,29 @@ class Contention:
     rivals: tuple[Unit, ...] = ()
 
 
+@frozen
+class Growth:
+    """The pods that a workload adds in the ``first`` operation on it, in each ``further`` one, and
+    ``by_itself``.
+    """
+
+    first: int = 0
+    further: int = 0
+    by_itself: int = 0
+
+
 class Room:
     """The use of a converged cluster's nodes and quotas, and how far ``disturbances`` can raise it.
 
     ``reads`` says what the user's rules do. ``lost_nodes`` is the worst case of the disturbances,
-    one of which may take a whole zone, or all the nodes that a run's rules take.
+    one of which may take a whole zone, or all the nodes that a run's rules take. ``longest_run``
+    is the most seconds that a Job runs.
     """
 
-    def __init__(self, graph: DependencyGraph, disturbances: int, reads: ClaimReads) -> None:
-        self._graph, self._config = graph, graph.plane.config
+    def __init__(
+        self, graph: DependencyGraph, disturbances: int, reads: ClaimReads, longest_run: int
+    ) -> None:
+        self._graph, self._config, self._longest_run = graph, graph.plane.config, longest_run
         self._disturbances, self._replicas = disturbances, reads.replicas
         self.nodes: tuple[Node, ...] = graph.plane.objects(Node)
         zones = Counter(each.metadata.labels.get(ZONE_LABEL) for each in self.nodes)
@@ -88,7 +101,7 @@ class Room:
 
     def most_pods(self, unit: Unit) -> int:
         """Return the most pods that a workload has after one user operation."""
-        return len(unit.stored_pods) + sum(self._growth[unit])
+        return len(unit.stored_pods) + self._growth[unit].first + self._growth[unit].by_itself
 
     def contention(self, kept: Collection[Unit]) -> Contention:
         """Return why and by which of the other workloads the ``kept`` ones may be affected."""
@@ -160,7 +173,7 @@ class Room:
         avoided = self._graph.port_rivals(unit) | {e for k, e in repellers if k == HOSTNAME_LABEL}
         count -= sum(len(each.stored_pods) for each in avoided) - (unit in avoided)
         if has_operation:
-            count -= max((max(self._growth[each]) for each in avoided), default=0)
+            count -= max((self.most_pods(e) - len(e.stored_pods) for e in avoided), default=0)
         keys += (term.topology_key for term in (spec.affinity.pod if spec.affinity else ()))
         spreads = spec.topology_spread_constraints
         keys += (e.topology_key for e in spreads if e.when_unsatisfiable == "DoNotSchedule")
@@ -183,30 +196,44 @@ class Room:
 
     def _most_growth(self, amounts: Mapping[Unit, int], operations: int) -> int:
         """Return the most by which the use of a resource grows, given its amount for each pod."""
-        by_users = sorted((n * self._growth[unit][0] for unit, n in amounts.items()), reverse=True)
-        by_itself = sum(n * self._growth[unit][1] for unit, n in amounts.items())
-        return sum(by_users[:operations]) + by_itself
+        by_users, by_itself = [], 0
+        for unit, amount in amounts.items():
+            growth = self._growth[unit]
+            by_users += [amount * growth.first, *[amount * growth.further] * (operations - 1)]
+            by_itself += amount * growth.by_itself
+        return sum(sorted(by_users, reverse=True)[:operations]) + by_itself
 
-    def _growth_of(self, unit: Unit) -> tuple[int, int]:
-        """Return the pods that one user operation can add, and those that come without one."""
-        obj, config = unit.obj, self._config
+    def _growth_of(self, unit: Unit) -> Growth:
+        """A replaced pod keeps its room until it has stopped, so a rollout can double the pods."""
         present = sum(not is_terminal(each) for each in unit.stored_pods)
-        if obj.kind in ("Job", "CronJob"):
-            job = obj.spec.job_template.spec if obj.kind == "CronJob" else obj.spec
-            may_overlap = obj.kind == "CronJob" and obj.spec.concurrency_policy == "Allow"
-            return 0, (job.parallelism or 1) * (MAX_OVERLAPPING_JOBS if may_overlap else 1)
+        if unit.obj.kind in ("Job", "CronJob"):
+            return Growth(by_itself=max(map(self._most_job_pods, unit.versions)))
+        if unit.obj.kind == "DaemonSet":
+            size = max(present, len(self.eligible_nodes(unit)))
+            updates = (each.spec.update_strategy.rolling_update for each in unit.versions)
+            surges = any(each and each.max_surge not in (0, "0%") for each in updates)
+            # Without a surge the old pod goes first, but another version may request more.
+            replaced = size if surges or len(unit.versions) > 1 else 0
+            return Growth(max(size - present, replaced), replaced)
         scalers = (v for e in unit.needs for v in e.versions if v.kind == "HorizontalPodAutoscaler")
-        autoscaled = max((each.spec.max_replicas - present for each in scalers), default=0)
+        size = max((present, *(each.spec.max_replicas for each in scalers)))
         targets = [getattr(each.spec, "replicas", 1) for each in unit.versions]
         targets.append(self._replicas.get(unit.name, 0))
-        if _is_allowed(config, "scale"):
-            targets += config.scales
-        # A pod that is being replaced keeps its room until it has stopped.
-        replaced = present if obj.kind != "DaemonSet" else 0
-        if obj.kind == "Deployment":
-            surge = resolve_int_or_percent(obj.spec.strategy.max_surge, present, round_up=True)
-            replaced = max(replaced, surge)
-        return max(max(targets) - present, replaced, 0), max(autoscaled, 0)
+        if _is_allowed(self._config, "scale"):
+            targets += self._config.scales
+        # A new version may change the template and the replicas at once.
+        first = max(size, max(targets) - present * (len(unit.versions) == 1))
+        return Growth(first, max(size, *targets), size - present)
+
+    def _most_job_pods(self, obj: Any) -> int:
+        """Return the most pods of a Job or CronJob, with as many that are terminating."""
+        if obj.kind == "Job":
+            return int(2 * (obj.spec.parallelism or 1))
+        job = obj.spec.job_template.spec
+        scripts = (self._config.behaviours.get(each.image) for each in job.template.spec.containers)
+        longest = max((self._longest_run, *(each.ends_after or 0 for each in scripts if each)))
+        runs = 1 + longest // MIN_SCHEDULE_SECONDS if obj.spec.concurrency_policy == "Allow" else 1
+        return int((runs + 1) * (job.parallelism or 1))
 
     def _priority(self, unit: Unit) -> int:
         """Return the highest priority of a workload's pods, also of those not yet admitted."""

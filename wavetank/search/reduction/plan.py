@@ -57,9 +57,14 @@ class SlicePlan:
         return TargetOrder(self.graph, ranks, only_ranked=is_contended)
 
 
-def plan_slice(graph: DependencyGraph, reads: ClaimReads, disturbances: int) -> SlicePlan:
-    """Return the slice for claims with these reads, and timelines of so many disturbances."""
-    room = Room(graph, disturbances, reads)
+def plan_slice(
+    graph: DependencyGraph, reads: ClaimReads, disturbances: int, longest_run: int
+) -> SlicePlan:
+    """Return the slice for claims with these reads, and timelines of so many disturbances.
+
+    ``longest_run`` is the most seconds that a Job runs.
+    """
+    room = Room(graph, disturbances, reads, longest_run)
     kept = graph.closure(graph.units[name] for name in reads.units)
     first = contention = room.contention(kept)
     if contention.rivals:

@@ -50,6 +50,7 @@ from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import checks_local_endpoints
 from wavetank.search.assumptions.durations import RUN, STARTUP, DurationRanges
+from wavetank.stateful.fixes.side_effects import count_usable_domains
 
 MIN_SLEEP_SECONDS, SLEEP_MARGIN_SECONDS, SHUTDOWN_SECONDS = 5, 3, 25
 """A preStop sleep outlasts the propagation of endpoints, and leaves time to shut down."""
@@ -57,6 +58,8 @@ MIN_SLEEP_SECONDS, SLEEP_MARGIN_SECONDS, SHUTDOWN_SECONDS = 5, 3, 25
 GUESSED_PORT = 8080
 
 HTTP_PROBE_CAVEAT = "replace / by the server's health path, or use exec if it does not speak HTTP"
+
+MIN_DOMAINS_CAVEAT = "with minDomains, a pod stays Pending while one of the two is drained or down"
 
 HUNG_INTERVALS = 10
 """A run that outlasts this many intervals of its schedule stands for a Job that hangs."""
@@ -347,14 +350,22 @@ def _replace_job(target: Target, _: int) -> Proposal:
 
 
 def _spread(target: Target, key: str, domain: str) -> Proposal:
-    """Count each revision alone. Otherwise a rollout can leave all new pods in one domain."""
+    """Count each revision alone. Otherwise a rollout can leave all new pods in one domain.
+
+    So can a drain, if the one domain that it leaves is compared only with itself. ``minDomains``
+    prevents that (``minMatchNum`` in pkg/scheduler/framework/plugins/podtopologyspread).
+    """
     nodes = target.manifests.of_kind("Node")
-    if nodes and len({each.metadata.labels.get(key) for each in nodes} - {None}) < 2:
+    domains = count_usable_domains(target.workload.spec, nodes, key) if nodes else None
+    if domains in (0, 1):
         return _NOTHING
     more: dict[str, Any] = {"nodeTaintsPolicy": "Honor"}
     if target.workload.kind == "Deployment":
         more["matchLabelKeys"] = ["pod-template-hash"]
-    return Proposal(f"a spread over {domain}", spread_edits(target.workload, key, more))
+    if domains == 2:
+        more["minDomains"] = 2
+    edits = spread_edits(target.workload, key, more)
+    return Proposal(f"a spread over {domain}", edits, MIN_DOMAINS_CAVEAT * (domains == 2))
 
 
 def _anti_affinity(target: Target, _: int) -> Proposal:

@@ -34,6 +34,7 @@ from wavetank.search.assumptions.durations import DurationRanges
 from wavetank.stateful.fixes.candidates import Candidate, Workloads, in_order, weakened
 from wavetank.stateful.fixes.guidance import GENERAL_REMEDIES, suggested_remedies
 from wavetank.stateful.fixes.own_drains import find_blocked_drain
+from wavetank.stateful.fixes.remedies import MIN_DOMAINS_CAVEAT
 from wavetank.stateful.fixes.side_effects import find_side_effects
 from wavetank.stateful.fixes.trials import FailedTest, Refutation, trial_conditions
 from wavetank.stateful.options.setup import MachineSetup
@@ -299,8 +300,10 @@ class _Search:
 
     def _describe_fix(self, candidate: Candidate) -> Iterator[str]:
         yield from self._workloads.describe(candidate)
-        yield f"tried: {self._test.describe_pass()}; {_SIDE_EFFECTS_TRIED}"
-        yield from (f"note: {each}" for each in dict.fromkeys(self._workloads.caveats(candidate)))
+        caveats = dict.fromkeys(self._workloads.caveats(candidate))
+        price = ", except as noted" * any(each.endswith(MIN_DOMAINS_CAVEAT) for each in caveats)
+        yield f"tried: {self._test.describe_pass()}; {_SIDE_EFFECTS_TRIED}{price}"
+        yield from (f"note: {each}" for each in caveats)
 
     def _describe_refuted(self) -> Iterator[str]:
         """Yield why the likeliest candidates failed, and then the remedies of all others."""

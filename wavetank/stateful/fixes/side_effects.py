@@ -18,11 +18,14 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.placeholders import next_rollout_image
-from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodSpec, is_active
+from wavetank.model.api.selectors import find_untolerated_taint
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.interface import Action
+from wavetank.model.scheduler.snapshot import matches_required_node_affinity
 from wavetank.report.explanation.causes import display_name, object_named, workload_of
 from wavetank.stateful.support.cpu_limit import check_cpu_limit
 
@@ -51,8 +54,30 @@ def find_side_effects(manifests: Manifests, workloads: Sequence[str]) -> list[st
     for node in sorted(nodes - {""})[:MAX_DRAINED_NODES]:
         end = _settle(start, Drain(node))
         found += (f"blocks a drain at {name}" for name in _owners(end, _undrained(end)))
-        found += (f"leaves a pod of {n} unschedulable in a drain" for n in _unscheduled(end))
+        pending = (each for each in _pending(end) if not _lacks_domains(end, each))
+        found += (f"leaves a pod of {n} unschedulable in a drain" for n in _owners(end, pending))
     return list(dict.fromkeys(found))
+
+
+def count_usable_domains(spec: PodSpec, nodes: Iterable[Node], key: str) -> int:
+    """Return the number of values of a topology key among the nodes that admit such a pod."""
+    pod = Pod(ObjectMeta(""), spec)
+    usable = (
+        each.metadata.labels.get(key)
+        for each in nodes
+        if matches_required_node_affinity(pod, each)
+        and not find_untolerated_taint(each.spec.taints, spec.tolerations)
+    )
+    return len(set(usable) - {None})
+
+
+def _lacks_domains(state: ControlPlane, pod: Pod) -> bool:
+    """Return whether ``minDomains`` makes a pod wait for the uncordon, as it is meant to."""
+    return any(
+        count_usable_domains(pod.spec, state.objects(Node), each.topology_key) < each.min_domains
+        for each in pod.spec.topology_spread_constraints
+        if each.min_domains
+    )
 
 
 def _settle(state: ControlPlane, operation: Action | None = None) -> ControlPlane:
@@ -80,7 +105,11 @@ def _undrained(state: ControlPlane) -> Iterator[Pod]:
 
 
 def _unscheduled(state: ControlPlane) -> list[str]:
-    return _owners(state, (p for p in state.objects(Pod) if is_active(p) and not p.spec.node_name))
+    return _owners(state, _pending(state))
+
+
+def _pending(state: ControlPlane) -> Iterator[Pod]:
+    return (pod for pod in state.objects(Pod) if is_active(pod) and not pod.spec.node_name)
 
 
 def _owners(state: ControlPlane, pods: Iterable[Pod]) -> list[str]:

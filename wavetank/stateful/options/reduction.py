@@ -12,6 +12,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.assumptions.durations import RUN
 from wavetank.search.reduction.dependencies import DependencyGraph
 from wavetank.search.reduction.plan import SlicePlan, plan_slice
 from wavetank.search.reduction.reads import ClaimReads, ReadWatcher
@@ -61,7 +62,9 @@ class ReducedSetups:
     def plan(self, reduction: Reduction) -> SlicePlan:
         """Return the slice for a reduction's reads."""
         if (key := (reduction.reads, reduction.disturbances)) not in self._plans:
-            self._plans[key] = plan_slice(self.graph, *key)
+            assert self.whole.assumptions is not None
+            runs = (each.most for _, name, each in self.whole.assumptions.ranges if name == RUN)
+            self._plans[key] = plan_slice(self.graph, *key, max(runs, default=0))
         return self._plans[key]
 
     def sliced(self, reduction: Reduction, assumptions: Assumptions) -> MachineSetup:

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
+from wavetank.search.assumptions.drawn_placement import draw_label
 from wavetank.stateful.support.stored_draws import DrawFunction
 
 LUCKIEST_RUNS = 4
@@ -16,7 +17,7 @@ LUCKIEST_RUNS = 4
 
 
 def draw_assumptions(space: AssumptionSpace, draw: DrawFunction) -> Assumptions:
-    """Draw each duration of each container from its whole range, and one of the placements."""
+    """Draw each duration of each container from its whole range, and the placement."""
     if not draw(st.integers(0, LUCKIEST_RUNS - 1)):
         return LUCKIEST
     seconds = {
@@ -24,8 +25,14 @@ def draw_assumptions(space: AssumptionSpace, draw: DrawFunction) -> Assumptions:
         for key, name, each in space.variables()
     }
     chosen = {name: drawn for name, (drawn, least) in seconds.items() if drawn != least}
-    placement = draw(st.sampled_from(("", *space.placements)))
-    return Assumptions(placement=placement, chosen=FrozenMap(chosen))
+    return Assumptions(placement=_draw_placement(space, draw), chosen=FrozenMap(chosen))
+
+
+def _draw_placement(space: AssumptionSpace, draw: DrawFunction) -> str:
+    """Draw a node for each pod in half of the runs, and one of the known placements in the rest."""
+    if (moves := space.worst.moves) is not None and draw(st.booleans()):
+        return draw_label(moves, lambda count: draw(st.integers(0, count - 1)))
+    return draw(st.sampled_from(("", *space.placements)))
 
 
 def plainest(assumptions: Assumptions, fails: Callable[[Assumptions], bool]) -> Assumptions:

@@ -198,8 +198,9 @@ def _sample_whole(machine: Any, wanted: settings, whole: Reduction) -> TimelineO
     totals_of(type(machine), machine._wavetank.setup).reduction = (
         f"these timelines ran on {_describe_slice(plan)}",
         f"the other {format_count(len(plan.others), 'workload')} leave it enough room with up to "
-        f"{format_count(plan.lost_nodes, 'node')} lost; with them, {count} single disturbances "
-        "were played, and nothing else (reduce = False searches the whole cluster)",
+        f"{format_count(plan.lost_nodes, 'node')} lost, if they start on their usual nodes; with "
+        f"them, {count} single disturbances were played, and nothing else (reduce = False searches "
+        "the whole cluster)",
     )
     return outcome
 

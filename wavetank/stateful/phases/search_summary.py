@@ -14,6 +14,7 @@ from wavetank.search.assumptions.assumptions import (
     AssumptionSpace,
 )
 from wavetank.search.assumptions.corners import has_few_corners
+from wavetank.search.assumptions.placement_history import MAX_OPERATIONS
 from wavetank.search.timelines.search import SearchStage, TimelineCoverage
 from wavetank.stateful.phases.search_order import SearchOrder
 from wavetank.stateful.search_scope import SearchScope
@@ -38,6 +39,8 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
         scope.not_tried.append("other placements")
     elif space.worst.gaps:
         scope.not_tried.append(f"some placements, because {' and '.join(space.worst.gaps)}")
+    if space.worst.fixed_because:
+        scope.not_tried.append(f"other than packed placements, because {space.worst.fixed_because}")
     for assumptions, reason in order.not_converged.items():
         scope.not_tried.append(f"{_title(space, assumptions)}, because it {reason}")
     return scope
@@ -60,7 +63,9 @@ def _add_singles(
     elif len(corners) > 1:
         conditions.append(f"in {count:,} of {len(corners):,} corners of the durations")
     if count := sum(bool(each.placement) for each in done):
-        conditions.append(f"from {format_count(count, 'unlucky placement')}")
+        history = f", or left by up to {MAX_OPERATIONS} rollouts and drains"
+        kinds = f"(packed{history * bool(space.worst.moves)})"
+        conditions.append(f"from {format_count(count, 'unlucky placement')} {kinds}")
     scope.complete.append(", ".join((first.describe_singles(), *conditions)))
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
