@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
@@ -13,7 +14,7 @@ from attrs import evolve, fields_dict, frozen
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.core.extensions import load_extensions
+from wavetank.core.extensions import load_extensions, user_invariants_for
 from wavetank.core.extensions.validation import check_invariants
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
@@ -58,11 +59,7 @@ from wavetank.stateful.options.mistakes import check_class, check_function
 from wavetank.stateful.options.paths import manifest_paths
 from wavetank.stateful.options.shadowed import describe_shadowed, read_option
 from wavetank.stateful.options.subjects import format_names
-from wavetank.stateful.support.pass_warnings import (
-    PLAIN_TEST_ATTRIBUTE,
-    is_plain_test,
-    warn_if_test_passes,
-)
+from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
 
 CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
@@ -237,7 +234,7 @@ def _assumption_space(
         return None
     warm_ups, vary = WarmUps(model), read_option(machine, "vary", ())
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    is_plain = hasattr(machine, PLAIN_TEST_ATTRIBUTE)
+    is_plain = is_plain_test(machine)
     return AssumptionSpace(model, config, restrict, durations, vary, warm_ups, is_plain=is_plain)
 
 
@@ -247,6 +244,15 @@ def _check_user_invariants(machine: Any, start: Run[Any]) -> list[str]:
     if config is None or config.real_components:
         return notes
     modules = {each.__module__ for each in machine.__mro__}
+    members = getattr(sys.modules.get(machine.__module__), "__dict__", {}).values()
+    if all(
+        getattr(e, "model", machine.model) == machine.model for e in members if isinstance(e, type)
+    ):
+        applicable = {each.name for each in user_invariants_for(start.model)}
+        for each in declared_invariants():
+            if each.module == machine.__module__ and each.name not in applicable:
+                cause = f"{each.name} is never checked: this model has no {each.component!r}"
+                warn_if_test_passes(machine, cause)
     for each in start.checker.invariants:
         if not each.module.startswith("wavetank."):
             is_own = each.module in modules or machine.user_invariants is not None
