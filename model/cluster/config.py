@@ -193,7 +193,7 @@ class KubeConfig:
     - ``bootstrap_until``: before this time on the clock, in-cluster webhooks are not yet registered
       and pods become ready without a quorum. ``start_converged`` sets it if a cold start deadlocks.
     - ``adopts_running``: ``running`` adds to ``objects``. It has the ReplicaSets and pods that
-      existed when the cluster was dumped, and the kubelets start these pods where they are bound.
+      a dump or a chosen placement gives, and the kubelets start these pods where they are bound.
     - ``counts_devices``: the scheduler counts the devices that pods request even if the initial
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other

@@ -222,7 +222,8 @@ def test_evicted_pods_are_packed_again(cluster):
 
 
 def test_a_single_replica_is_packed_if_users_can_scale_it(cluster):
-    assert labels(cluster(workload(replicas=1), user_operations=None, scales=(2,))) == ON_N1
+    config = cluster(workload(replicas=1), user_operations=None, scales=(2,))
+    assert labels(config) == ["scheduled by preference on node n1"]
 
 
 def test_a_plan_packs_the_workload_that_others_crowd_out(cluster):

@@ -27,12 +27,17 @@ def draw_label(moves: PodMoves, draw_below: Callable[[int], int]) -> str:
         for name, usual in moves.usual.items()
     }
     places = moves.after_deletions(wanted, is_exact=False) or moves.usual
-    label = _PREFIX + _SEPARATOR.join(
+    label = label_of(moves, places)
+    return label if places_of(moves, label) else ""
+
+
+def label_of(moves: PodMoves, places: Places) -> str:
+    """Return where the pods of the workloads are that are not in their usual places."""
+    return _PREFIX + _SEPARATOR.join(
         f"{', '.join(nodes)} ({name})"
         for name, nodes in places.items()
         if sorted(nodes) != sorted(moves.usual[name])
     )
-    return label if places_of(moves, label) else ""
 
 
 def places_of(moves: PodMoves, label: str) -> Places | None:

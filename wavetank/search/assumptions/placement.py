@@ -9,6 +9,7 @@ kinds the scheduler packs, so the filters decide what is legal, and later pods a
 3. Greedy packing that adds nothing at the start, but would after a rollout or a scale-up.
 4. Packing from the last node of a zone that can be lost, because its nodes are evicted in turn.
 5. What earlier rollouts and drains leave (``placement_history.py``).
+6. Small pods in the last room that a large one could move to.
 
 Each candidate is run until it settles. One that does worse than the default there is dropped.
 """
@@ -36,7 +37,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Model
 from wavetank.model.scheduler.config import PlannedPods
-from wavetank.search.assumptions.drawn_placement import is_drawn, places_of
+from wavetank.search.assumptions.drawn_placement import is_drawn, label_of, places_of
 from wavetank.search.assumptions.layouts import NODE, ZONE, Domain, Layout, layout_of
 from wavetank.search.assumptions.packing_problem import Goals, PackingProblem
 from wavetank.search.assumptions.packing_scheduler import with_packing
@@ -216,6 +217,8 @@ class _Search:
             self._add_last_of_zones()
         if self.moves is not None and self.moves.spread:
             self._add_histories(self.moves)
+        if self.moves is not None:
+            self._add_crowded(self.moves)
         return tuple(placement for placement, _ in self.found)
 
     def gaps(self) -> Iterator[str]:
@@ -275,6 +278,16 @@ class _Search:
             else:
                 self.history_gaps.append(f"the cluster does not start with pods {history.label}")
         self.history_gaps += search.gaps
+
+    def _add_crowded(self, moves: PodMoves) -> None:
+        for name in moves.largest_first()[:MAX_CLASSES]:
+            places = moves.without_room_for(name)
+            if places and (candidate := self._started(moves.config_with(self.config, places))):
+                label = f"in the room that {name} needs if node {places[name][0]} is lost"
+                if all(candidate[1] != layout for _, layout in self.found):
+                    history = f"Other pods are {label}: they were {label_of(moves, places)}."
+                    self._accept(candidate[0], label, (), candidate[1], f"{history}\n{HISTORY}")
+                return
 
     def _accept(
         self, config: Any, label: str, targets: Iterable[Domain], layout: Layout, history: str = ""

@@ -31,6 +31,9 @@ from wavetank.search.reduction.slicing import with_bound_pods
 Places: TypeAlias = Mapping[str, tuple[str, ...]]
 """By workload, the node of each of its pods."""
 
+MAX_SPARE_NODES = 3
+"""The most nodes with room for a pod that other pods are moved onto."""
+
 _CORDON = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 _STORAGE_KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 
@@ -105,6 +108,42 @@ class PodMoves:
                 waiting = left
             return cluster.places()
 
+    def without_room_for(self, name: str) -> Places | None:
+        """Move smaller pods into the room that a workload's first pod needs if its node is lost.
+
+        The result is None if that pod has no room anyway, or if they cannot take all of it.
+        """
+        group, lost = self._groups[name][0], self.usual[name][0]
+        smaller = sorted(
+            (_size(each), other, index)
+            for other, groups in self._groups.items()
+            for index, each in enumerate(groups)
+            if (0, 0) < _size(each) < _size(group)
+        )
+        with self._cluster(self.usual) as cluster:
+
+            def free_nodes() -> list[str]:
+                self.work += len(self.zones)
+                nodes = (each for each in self.zones if each != lost)
+                return [e for e in nodes if not cluster.checker.objection_of_node(group, e)]
+
+            spare = free = free_nodes()
+            largest = (0, 0)
+            for size, other, index in smaller if 0 < len(spare) <= MAX_SPARE_NODES else ():
+                # Further pods of the same size follow, since preemption prefers few victims.
+                if (source := self.usual[other][index]) in spare or (not free and size > largest):
+                    continue
+                cluster.remove(other, index)
+                if source in free_nodes() or not cluster.add(other, index, free or spare):
+                    cluster.put(other, index, source)
+                else:
+                    free, largest = free_nodes(), size
+            return cluster.places() if spare and not free else None
+
+    def largest_first(self) -> list[str]:
+        """Return the workloads by the requests of a pod."""
+        return sorted(self._groups, key=lambda name: _size(self._groups[name][0]), reverse=True)
+
     def after_drain(self, places: Places, node: str, level: str) -> Places | None:
         """Drain and uncordon a node. The replacements gather in one domain of the ``level``.
 
@@ -135,7 +174,8 @@ class PodMoves:
     def _after_rollout(self, places: Places, name: str, level: str) -> Places | None:
         """Old pods go first where the Deployment has the most pods.
 
-        Source: ``getPodsRankedByRelatedPodsOnSameNode`` (pkg/controller/replicaset/replica_set.go).
+        Source: ``getPodsRankedByRelatedPodsOnSameNode`` in
+        pkg/controller/replicaset/replica_set.go.
         """
         spec, old, new = self.workloads[name].owner.spec, list(places[name]), list[str]()
         replicas, ranked = len(old), self._ranked(name, places, level)
@@ -209,6 +249,10 @@ class PodMoves:
         cluster.count_pods(-1)
 
 
+def _size(group: PodGroup) -> tuple[int, int]:
+    return group.requests.get("cpu", 0), group.requests.get("memory", 0)
+
+
 class _Cluster:
     """A ``checker`` and the places of the pods that move in it. A pending pod is on ""."""
 
@@ -231,10 +275,13 @@ class _Cluster:
         self.checker.place(self._groups[name][index], self._nodes[name][index], -1)
         self._nodes[name][index] = ""
 
+    def put(self, name: str, index: int, node: str) -> None:
+        self.checker.place(self._groups[name][index], node)
+        self._nodes[name][index] = node
+
     def add(self, name: str, index: int, nodes: Iterable[str]) -> str:
         """Put a pending pod on the first of the nodes that takes it, and return that node or ""."""
         group = self._groups[name][index]
         if node := next((each for each in nodes if not self.checker.objection(group, each)), ""):
-            self.checker.place(group, node)
-            self._nodes[name][index] = node
+            self.put(name, index, node)
         return node

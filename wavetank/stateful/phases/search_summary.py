@@ -63,8 +63,8 @@ def _add_singles(
     elif len(corners) > 1:
         conditions.append(f"in {count:,} of {len(corners):,} corners of the durations")
     if count := sum(bool(each.placement) for each in done):
-        history = f", or left by up to {MAX_OPERATIONS} rollouts and drains"
-        kinds = f"(packed{history * bool(space.worst.moves)})"
+        history = f" and from up to {MAX_OPERATIONS} earlier rollouts and drains"
+        kinds = f"(chosen from packings{history * bool(space.worst.moves)})"
         conditions.append(f"from {format_count(count, 'unlucky placement')} {kinds}")
     scope.complete.append(", ".join((first.describe_singles(), *conditions)))
     if begun := len(played) - len(done):
