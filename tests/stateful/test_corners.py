@@ -51,6 +51,13 @@ def test_few_containers_get_all_corners_once(app, names):
     assert sorted(points(space)) == list(product(ENDS, repeat=len(names)))
 
 
+def test_a_machine_that_does_not_vary_durations_has_no_corners(tmp_path):
+    class Fixed(KubeMachine):
+        manifests, vary = write(tmp_path, served_app()), ["placement"]
+
+    assert not further_corners(load_machine_setup(Fixed).assumptions)
+
+
 def test_each_of_many_containers_is_alone_in_each_of_its_corners(app):
     space = space_of(app, *"abcd")
     found = list(points(space))
