@@ -126,12 +126,13 @@ def test_a_zone_that_can_be_lost_gets_pods_on_its_last_node(worst):
 @pytest.mark.parametrize(("zones", "is_tried"), [("abc", True), ("abcabc", False)])
 def test_neighbours_take_the_last_room_of_a_replacement_if_they_can(worst, zones, is_tried):
     web, ledger = workload(replicas=2, cpu=800, **apart()), workload("ledger", 3, 1000)
-    found = worst(web, ledger, workload("idle", 2, 10), zones=zones)
+    ledger["spec"]["template"]["spec"]["priorityClassName"] = "system-cluster-critical"
+    found = worst(web, ledger, workload("idle", 4, 10), zones=zones)
     crowded = [each for each in found.placements if "Deployment ledger" in each.label]
     assert bool(crowded) == is_tried
     for state in (KUBE.start(each.config) for each in crowded):
         assert not pending_work(state)
-        assert where(state, "idle") == {"n3": 2}
+        assert set(where(state, "idle")) == set(state.nodes) - set(where(state))
 
 
 # Drawn placements.

@@ -80,8 +80,8 @@ class Placement:
 class WorstPlacements:
     """The ``placements`` that were found, and the ``gaps``: the limits that their search reached.
 
-    ``moves`` leads to any other placement of ``config``. It is None if there is only one, or for the
-    reason in ``fixed_because``.
+    ``moves`` leads to any other placement of ``config``. It is None if there is only one, or for
+    the reason in ``fixed_because``.
     """
 
     placements: tuple[Placement, ...] = ()
@@ -283,7 +283,7 @@ class _Search:
         for name in moves.largest_first()[:MAX_CLASSES]:
             places = moves.without_room_for(name)
             if places and (candidate := self._started(moves.config_with(self.config, places))):
-                label = f"in the room that {name} needs if node {places[name][0]} is lost"
+                label = f"in the room that {name} needs if a node is lost"
                 if all(candidate[1] != layout for _, layout in self.found):
                     history = f"Other pods are {label}: they were {label_of(moves, places)}."
                     self._accept(candidate[0], label, (), candidate[1], f"{history}\n{HISTORY}")

@@ -31,8 +31,8 @@ def explain_packing(
     """Return the explanation, one sentence on each line.
 
     ``targets`` are the domains that were packed. ``given`` has the UIDs of the pods that were bound
-    from the start, whose places need no explanation. ``history`` says how a real cluster gets there,
-    if not by packing.
+    from the start, whose places need no explanation. ``history`` says how a real cluster gets
+    there, if not by packing.
     """
     nodes = {node.metadata.name: node for node in plane.objects(Node)}
     levels = {each.level for each in targets}

@@ -24,9 +24,9 @@ from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import Taint, matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.search.assumptions.bound_pods import with_bound_pods
 from wavetank.search.assumptions.layouts import NODE, pods_by_workload
 from wavetank.search.assumptions.packing_problem import is_pinned
-from wavetank.search.reduction.slicing import with_bound_pods
 
 Places: TypeAlias = Mapping[str, tuple[str, ...]]
 """By workload, the node of each of its pods."""
@@ -109,11 +109,12 @@ class PodMoves:
             return cluster.places()
 
     def without_room_for(self, name: str) -> Places | None:
-        """Move smaller pods into the room that a workload's first pod needs if its node is lost.
+        """Move smaller pods into the room that a workload's pod needs if the fullest node is lost.
 
-        The result is None if that pod has no room anyway, or if they cannot take all of it.
+        If it has no room anyway but may preempt, the smallest pods gather on the emptiest node, so
+        that its victims are elsewhere. The result is None if the pod keeps some room.
         """
-        group, lost = self._groups[name][0], self.usual[name][0]
+        group = self._groups[name][0]
         smaller = sorted(
             (_size(each), other, index)
             for other, groups in self._groups.items()
@@ -121,6 +122,8 @@ class PodMoves:
             if (0, 0) < _size(each) < _size(group)
         )
         with self._cluster(self.usual) as cluster:
+            by_room = sorted(self.zones, key=lambda each: cluster.checker.free[each].get("cpu", 0))
+            lost = min(self.usual[name], key=by_room.index)
 
             def free_nodes() -> list[str]:
                 self.work += len(self.zones)
@@ -128,7 +131,9 @@ class PodMoves:
                 return [e for e in nodes if not cluster.checker.objection_of_node(group, e)]
 
             spare = free = free_nodes()
-            largest = (0, 0)
+            largest = smaller[0][0] if smaller else (0, 0)
+            if any(each[0].spec.priority < group.spec.priority for each in self._groups.values()):
+                spare = spare or by_room[-1:]
             for size, other, index in smaller if 0 < len(spare) <= MAX_SPARE_NODES else ():
                 # Further pods of the same size follow, since preemption prefers few victims.
                 if (source := self.usual[other][index]) in spare or (not free and size > largest):
@@ -138,7 +143,7 @@ class PodMoves:
                     cluster.put(other, index, source)
                 else:
                     free, largest = free_nodes(), size
-            return cluster.places() if spare and not free else None
+            return None if free or cluster.places() == self.usual else cluster.places()
 
     def largest_first(self) -> list[str]:
         """Return the workloads by the requests of a pod."""

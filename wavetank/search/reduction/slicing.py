@@ -12,14 +12,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.manifests.inventory.running_cluster import as_provisionable, owned_by
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, is_terminal
 from wavetank.model.api.selectors import Toleration
-from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.quota_usage import (
     format_quota_entries,
     matches_quota_scopes,
@@ -28,10 +27,10 @@ from wavetank.model.apiserver.admission.quota_usage import (
 )
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
 from wavetank.model.controllers.topology_hints import has_automatic_hints
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import pod_requests
+from wavetank.search.assumptions.bound_pods import for_adoption, with_running
 from wavetank.search.reduction.contention import HOSTNAME_LABEL, Room
 from wavetank.search.reduction.dependencies import DependencyGraph, Unit, has_volumes
 
@@ -80,27 +79,10 @@ def with_placement(
     running = [obj for unit in graph.workloads if unit in kept for obj in _adopted(graph, unit)]
     names = [each.metadata.name for each in sliced.nodes if used[each.metadata.name]]
     return evolve(
-        _with_running(graph.plane, sliced, running),
+        with_running(graph.plane, sliced, running),
         nodes=tuple(_with_fewer_slots(each, used[each.metadata.name]) for each in sliced.nodes),
         static_pods=(*sliced.static_pods, *(_stand_in(name, used[name]) for name in names)),
     )
-
-
-def with_bound_pods(plane: ControlPlane, config: KubeConfig, pods: list[Pod]) -> KubeConfig:
-    """Return the configuration that starts with these pods of the workloads of ``plane``."""
-    owners = {owner.uid for owner in map(controller_of, pods) if owner}
-    stored = plane.stored_objects("ReplicaSet")
-    sets = (each for each in stored if each.metadata.uid in owners and controller_of(each))
-    return _with_running(plane, config, [_for_adoption(plane, each) for each in (*sets, *pods)])
-
-
-def _with_running(plane: ControlPlane, config: KubeConfig, running: list[Any]) -> KubeConfig:
-    objects = {kind_and_key_of(each): each for each in config.objects}
-    if is_pvc_binding_enabled(config):
-        known = {kind_and_key_of(each): each for each in config.assumed_objects} | objects
-        objects |= {kind_and_key_of(each): each for each in _claims(plane, running, known)}
-    running = [*(config.running or ()), *running]
-    return evolve(config, objects=tuple(objects.values()), running=tuple(running))
 
 
 def has_same_placement(plane: ControlPlane, kept: Collection[Unit]) -> bool:
@@ -150,26 +132,7 @@ def _adopted(graph: DependencyGraph, unit: Unit) -> Iterator[Any]:
     for obj in unit.stored if unit.obj.kind not in (*_JOB_KINDS, Pod.kind) else ():
         is_live = isinstance(obj, Pod) and not is_terminal(obj) and not is_deleting(obj)
         if controller_of(obj) is not None and (obj.kind == "ReplicaSet" or is_live):
-            yield _for_adoption(graph.plane, obj)
-
-
-def _for_adoption(plane: ControlPlane, obj: Any) -> Any:
-    owner, namespace = controller_of(obj), obj.metadata.namespace
-    return owned_by(obj, owner and plane.stored_object(owner.kind, f"{namespace}/{owner.name}"))
-
-
-def _claims(plane: ControlPlane, running: list[Any], configured: dict[str, Any]) -> Iterator[Any]:
-    """Yield the claims that adopted pods mount, to be bound on their nodes again."""
-    for pod in (each for each in running if isinstance(each, Pod)):
-        for volume in pod.spec.rest.get("volumes") or ():
-            name = string_field(nested_object(volume, "persistentVolumeClaim"), "claimName")
-            key = f"{pod.metadata.namespace}/{name}"
-            if (claim := plane.stored_object("PersistentVolumeClaim", key)) is not None:
-                spec = claim.spec
-                if f"PersistentVolume {spec.rest.get('volumeName')}" not in configured:
-                    spec = evolve(spec, rest=spec.rest.discard("volumeName"))
-                fresh = type(claim)(owned_by(claim, None).metadata, spec)
-                yield as_provisionable(fresh, pod.spec.node_name or None)
+            yield for_adoption(graph.plane, obj)
 
 
 def _lowered(quota: Any, others: list[Unit]) -> Any:

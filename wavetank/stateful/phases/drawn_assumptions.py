@@ -35,7 +35,7 @@ def _draw_placement(space: AssumptionSpace, draw: DrawFunction) -> str:
     """Draw a node for each pod in half of the runs, and one of the known placements in the rest."""
     if (moves := space.worst.moves) is not None and draw(st.booleans()):
         return draw_label(moves, lambda count: draw(st.integers(0, count - 1)))
-    return draw(st.sampled_from(("", *space.placements)))
+    return str(draw(st.sampled_from(("", *space.placements))))
 
 
 def plainest(assumptions: Assumptions, fails: Callable[[Assumptions], bool]) -> Assumptions:
