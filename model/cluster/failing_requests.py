@@ -23,6 +23,7 @@ from wavetank.model.cluster.delivery import (
     network_policy_peer,
     port_owners,
 )
+from wavetank.model.cluster.request_cache import RequestCache
 from wavetank.model.cluster.request_paths import (
     ANY_ENTRY,
     NODE_DOWN,
@@ -59,6 +60,8 @@ DENIED, CONNECTION_CUT = "denied", "connection cut"
 
 Failures = list[FailingRequest]
 
+_results = RequestCache()
+
 
 def find_failing_requests(
     plane: ControlPlane, target: Any, needs: Any, allow_partial: bool, connection_seconds: int
@@ -67,9 +70,15 @@ def find_failing_requests(
     if type(connection_seconds) is not int or connection_seconds < 0:
         found = f"{connection_seconds!r:.60}"
         raise QueryError(f"connection_seconds: expected whole seconds, found {found}")
-    resolved = resolve_target(plane, target)
-    search = _Search(plane, resolve_needs(plane, needs), allow_partial, connection_seconds)
-    return _merge_nodes(search.failures_of(resolved))
+
+    def search() -> tuple[FailingRequest, ...]:
+        resolved = resolve_target(plane, target)
+        found = _Search(plane, resolve_needs(plane, needs), allow_partial, connection_seconds)
+        return _merge_nodes(found.failures_of(resolved))
+
+    if type(target) is not str:
+        return search()
+    return _results.get(plane, (target, repr(needs), bool(allow_partial), connection_seconds), search)
 
 
 class _Search:

@@ -1,0 +1,72 @@
+"""Keeps the results of ``failing_requests``, which a claim asks for after every step.
+
+Most steps change nothing that requests depend on, and most runs begin with the states of another.
+``request_changes.py`` tells the Services apart, which pays only for a claim about many of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from typing import TYPE_CHECKING
+
+from wavetank.model.api.kinds import store_prefix
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
+
+if TYPE_CHECKING:
+    from wavetank.model.cluster.cluster import ControlPlane
+    from wavetank.model.services.outcome import FailingRequest
+
+    _Results = dict[Hashable, tuple[FailingRequest, ...]]
+
+MAX_CACHED_STATES = 2048
+"""Number of states above which the cache is emptied."""
+
+_ROUTING_STREAMS = ("Service", "EndpointSlice", "Ingress")
+_UNREAD_KINDS = ("Lease", "Deployment", "ReplicaSet", "PodDisruptionBudget")
+_UNREAD_PREFIXES = tuple(map(store_prefix, _UNREAD_KINDS))
+
+
+class RequestCache:
+    """The results of queries, by the identity of their state."""
+
+    def __init__(self) -> None:
+        self._known: dict[int, tuple[ControlPlane, _Results]] = {}
+        self._last: tuple[ControlPlane, _Results] | None = None
+
+    def get(
+        self, plane: ControlPlane, query: Hashable, search: Callable[[], tuple[FailingRequest, ...]]
+    ) -> tuple[FailingRequest, ...]:
+        """Return ``search()``, which must be the result of this query in this state."""
+        if (entry := self._known.get(id(plane))) is None:
+            if len(self._known) >= MAX_CACHED_STATES:
+                self._known.clear()
+            last = self._last
+            entry = plane, last[1] if last and _routes_alike(last[0], plane) else {}
+            self._known[id(plane)] = entry
+        self._last, results = entry, entry[1]
+        if query not in results:
+            results[query] = search()
+        return results[query]
+
+
+def _routes_alike(one: ControlPlane, two: ControlPlane) -> bool:
+    """Return whether every request certainly has the same outcome in both states."""
+    if (
+        one.clock != two.clock
+        or one.config is not two.config
+        or one.machines is not two.machines
+        or one.nodes != two.nodes
+        or one.health_checks != two.health_checks
+        or any(one.informers.get(e) is not two.informers.get(e) for e in _ROUTING_STREAMS)
+    ):
+        return False
+    if one.store is not two.store:
+        changed = two.store.keys.keys_changed(one.store.keys)
+        if changed is None or not all(key.startswith(_UNREAD_PREFIXES) for key in changed):
+            return False
+    for name, old, new in two.processes.changes_from(one.processes):
+        if not old or not new or old.up != new.up or old.skew != new.skew:
+            return False
+        if name.startswith(KUBE_PROXY_PREFIX) and bool(old.queue) != bool(new.queue):
+            return False
+    return True
