@@ -358,7 +358,7 @@ def count_timeline(machine: ModelMachine[Any]) -> None:
     """Add the run of an instance that has played a timeline."""
     start, run = machine._wavetank.setup.start, machine._wavetank.run
     totals = totals_of(type(machine), machine._wavetank.setup)
-    totals.steps += len(run.actions) - len(start.actions)
+    totals.steps += len(run.actions) - len(start.actions) + machine._wavetank.skipped_actions
     _count_coverage(totals, start, run, only_own=run.checker is not start.checker)
     count_user_code(machine)
 

@@ -11,7 +11,7 @@ Faults stay in place (``outages.py``).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain
 from random import Random
@@ -123,6 +123,12 @@ class FairSchedule:
     A real start-up outlasts that work. Otherwise a whole rollout fits into one endpoint update.
     """
 
+    settled_state: Any = None
+    """The last state in which no process had work left."""
+
+    was_cut_short = False
+    """Whether :meth:`play_out` has ended in a cluster that keeps changing."""
+
     def __init__(
         self, model: Model[Any], current: Callable[[], Any], order: StepOrder = DEFAULT_STEP_ORDER
     ) -> None:
@@ -141,6 +147,12 @@ class FairSchedule:
         """Record a step of the run, whoever chose it."""
         if self.outages.note(before, action, after):
             self._last_plane = None
+
+    def view(self) -> Hashable:
+        """Return what its steps after a change depend on, besides the ``settled_state``."""
+        outages = self.outages
+        ends = tuple(outages.ends_in(0).items())
+        return self.order, tuple(outages.held), tuple(outages.late), ends, self._livelocks
 
     def fairly(self, action: Action) -> Iterable[Action]:
         """Return the action, or the fair steps that replace it if it passes time."""
@@ -185,6 +197,7 @@ class FairSchedule:
             no_op_passes = no_op_passes + 1 if is_retry_only_step(before, self._current()) else 0
             if self._current() is before or no_op_passes >= MAX_NO_OP_PASSES:
                 before, no_op_passes, busy_passes = self._current(), 0, 0
+                self.settled_state = before
                 node_pool = due_node_operation_steps(self._plane)
                 for group in chain(self._when_processes_are_idle(others), (node_pool,)):
                     for action in self._enabled(group):
@@ -321,6 +334,7 @@ class FairSchedule:
                 return
             keeps_changing = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
             if keeps_changing and clock >= max(began + MIN_SECONDS, waits_until()):
+                self.was_cut_short = True
                 return
             ticks += 1
             yield self._tick(waits[0])

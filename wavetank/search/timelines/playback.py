@@ -262,15 +262,19 @@ def settle_and_recover_briefly(subject: TimelineTarget) -> None:
 def settle_and_recovery_steps(
     subject: TimelineTarget, places: InjectionPoints | None = None, is_brief: bool = False
 ) -> Iterator[Action]:
-    """Yield the fair schedule's steps until the effects have played out, then heal the faults.
-
-    The recovery after healing plays out too. With ``is_brief``, it runs for ``HEARTBEAT_SECONDS``
-    only, unless a deadline is pending.
-    """
-    schedule = subject.schedule
-    yield from schedule.play_out(subject.waits_until)
+    """Yield the fair schedule's steps until the effects have played out, and then the recovery."""
+    yield from subject.schedule.play_out(subject.waits_until)
     if places is not None:
         places.begin_recovery()
+    yield from recovery_steps(subject, is_brief=is_brief)
+
+
+def recovery_steps(subject: TimelineTarget, *, is_brief: bool) -> Iterator[Action]:
+    """Yield the steps that heal the faults, and let the recovery play out.
+
+    With ``is_brief``, it runs for ``HEARTBEAT_SECONDS`` only, unless a deadline is pending.
+    """
+    schedule = subject.schedule
     if schedule.outages.held:
         yield from schedule.heal()
         if is_brief:

@@ -22,6 +22,7 @@ from attrs import define, evolve, field
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
@@ -164,6 +165,7 @@ class TimelineSearch:
         is_shareable: bool = False,
     ) -> None:
         self.known, self.timeline = StepCache(), Timeline(assumptions=assumptions)
+        self._explored = ExploredStates()
         self._limits = {
             stage: share * steps * (later_share if stage else 1)
             for stage, share in STAGE_SHARES.items()
@@ -271,7 +273,7 @@ class TimelineSearch:
         return 1 if slot.point.small_steps is not None else singles // (2 if slot.actor else 1)
 
     def _play(self, subject: TimelineTarget, stage: SearchStage, task: _Task) -> None:
-        player = VisitPlayer(task.visit(), self.known, self._random)
+        player = VisitPlayer(task.visit(), self.known, self._random, self._explored)
         replayed = self.known.replayed_steps
         try:
             player.play(subject)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
 from wavetank.core.proofs.refinement import is_refinement
@@ -10,6 +10,7 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.interface import Action
@@ -116,6 +117,19 @@ class TimelineTarget:
         """Stop checking the built-in invariants, if the user has invariants to check."""
         if self._claims is not None:
             self.run.narrow(self._claims)
+
+    def view_of_claims(self) -> Hashable | None:
+        """Return what the checks remember of the run so far, or None if that is not known."""
+        return None
+
+    def count_skipped(self, actions: int) -> None:
+        """Record that the timeline's last actions are those of another, and were not taken."""
+
+    def may_be_disturbed(self) -> bool:
+        """Return whether the limits of the run allow a further disturbance."""
+        state = self.run.state
+        may_operate = control_plane_of(state).user_operations_left > 0
+        return any(rule.allowed(state) for rule in self.rules if rule.fault or may_operate)
 
     def waits_until(self) -> int:
         """Return the time until which the run must go on to decide its deadlines; 0 for none."""

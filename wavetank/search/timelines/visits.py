@@ -1,7 +1,7 @@
 """Plays one timeline of a search, and records what the search needs to know about it.
 
 A :class:`Visit` and its :class:`VisitResult` are plain values. The result does not depend on the
-step cache or on earlier visits, so any process can compute it, in any order.
+step cache or on explored states, so any process can compute it, in any order.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from wavetank.search.timelines.disturbances import (
     process_stopped_by,
     request_faults,
 )
+from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.node_order import MAX_UNRANKED_NODES, node_rank
 from wavetank.search.timelines.playback import (
     InjectionPoints,
@@ -33,7 +34,6 @@ from wavetank.search.timelines.playback import (
     apply_disturbance,
     play_disturbances,
     settle_and_recover,
-    settle_and_recover_briefly,
 )
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
 from wavetank.search.timelines.timeline import Disturbance, HealFaults, SchedulePoint, Timeline
@@ -110,9 +110,16 @@ class VisitPlayer:
     ``random`` replaces the visit's own generator, for a search that plays every visit itself.
     """
 
-    def __init__(self, visit: Visit, known: StepCache, random: Random | None = None) -> None:
+    def __init__(
+        self,
+        visit: Visit,
+        known: StepCache,
+        random: Random | None = None,
+        explored: ExploredStates | None = None,
+    ) -> None:
         self.result = VisitResult(visit.timeline)
         self._visit, self._known, self._random = visit, known, random
+        self._explored = explored or ExploredStates()
         self._first_step = self._first_action = 0
 
     def play(self, subject: TimelineTarget) -> None:
@@ -174,8 +181,10 @@ class VisitPlayer:
         if visit.stage is not SearchStage.SINGLES:
             subject.check_only_claims()
         if visit.stage is SearchStage.PAIRS:
-            settle_and_recover_briefly(subject)
-            subject.finish(False)
+            steps, actions = self._explored.play_to_end(subject, lambda: self._progress(subject))
+            self._first_step -= steps
+            self._first_action -= actions
+            subject.count_skipped(actions)
         else:
             self._play_and_extend(subject, slot.rank)
 
@@ -213,11 +222,13 @@ class VisitPlayer:
     def _play_and_extend(self, subject: TimelineTarget, rank: InjectionPriority) -> None:
         """Play out a timeline of at most one disturbance, and record the ways to extend it."""
         result, points = self.result, InjectionPoints(subject)
+        may_be_disturbed = subject.may_be_disturbed()
         settle_and_recover(subject, places=points)
         subject.finish(rank is InjectionPriority.MAIN)
         result.slots = [
             Slot(point, max(rank, own_rank), points.actors.get(point), points.due.get(point, ""))
             for point, own_rank in points.ranks.items()
+            if may_be_disturbed
         ]
         if rank is InjectionPriority.MAIN:
             result.variations = list(_timeline_variations(subject, result.timeline, points))

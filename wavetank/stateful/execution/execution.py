@@ -155,6 +155,7 @@ class Execution(Generic[W]):
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
     - ``steps_before_claim``: the length of the run at the last call of ``claim``.
+    - ``skipped_actions``: the length of a timeline after the explored state in which it ended.
     - ``gaps``: the user's calls that had no effect, and those that had one.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
@@ -192,7 +193,7 @@ class Execution(Generic[W]):
         self.unrecovered = ""
         self.gaps: Gaps = {}
         self.has_seen_blocked_drain = False
-        self.random_waits = self.steps_before_claim = 0
+        self.random_waits = self.steps_before_claim = self.skipped_actions = 0
         self.meter: AvailabilityMeter | None = None
 
     # Simulated time.

@@ -68,14 +68,14 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
 
 
 def _warn_if_ports_must_stay_open(machine: Any, wanted: settings) -> None:
-    """Play the timelines as if servers closed their ports at SIGTERM, and warn if one fails."""
+    """Play single disturbances as if servers closed their ports at SIGTERM. Warn if one fails."""
     space = machine._wavetank.setup.assumptions
     workloads, images = space.undeclared_servers()
     if space.ranges.endpoints is None or not (workloads or images):
         return
     closing = evolve((LUCKIEST, *space.timings())[-1], closes_ports=True)
     with suppress(NotConverged):
-        search = new_timeline_search(machine, wanted, closing)
+        search = new_timeline_search(machine, wanted, closing, only_singles=True)
         if (failure := play_search(machine, search, is_counted=False).failure) is not None:
             cause = describe_failure_if_closed(failure.run.state, workloads, images)
             warn_if_test_passes(machine, cause)

@@ -21,6 +21,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import setup_under
+from wavetank.stateful.options.claim_state import ClaimState
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.reduction import ReducedSetups, Reduction, Scope
@@ -86,6 +87,7 @@ class MachineTest:
     - ``last_shrunk``: without the runner, the last failure's script and its shrunk form.
     - ``selections``: the subjects of each invariant that has some, in the first run to check it.
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
+    - ``claim_state``: what its claims can remember, once a timeline has asked.
     """
 
     def __init__(self, machine: type[ModelMachine[Any]], *, default_cluster: bool = True) -> None:
@@ -101,6 +103,7 @@ class MachineTest:
         self.selections: dict[str, Selection] = {}
         self.set_aside: set[tuple[str, str]] | None = None
         self.reduction: Reduction | None = None
+        self.claim_state: ClaimState | None = None
         self.random_share = 1.0
         self._has_generated = False
         self._setup: MachineSetup | str | None = None

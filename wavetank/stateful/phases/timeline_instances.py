@@ -12,6 +12,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.visits import Visit, VisitPlayer
 from wavetank.stateful.execution.availability import AvailabilityMeter, WorstAvailability
@@ -81,9 +82,10 @@ def start_worker(
     It returns None if the visit fails, raises anything, or has a side effect.
     """
     test, has_output = machine._wavetank_test, capture_output()
+    explored = ExploredStates()
 
     def play(visit: Visit) -> PassReport | None:
-        player, assumptions = VisitPlayer(visit, known), visit.timeline.assumptions
+        player, assumptions = VisitPlayer(visit, known, None, explored), visit.timeline.assumptions
         totals = restart_counts(type(machine), machine._wavetank.setup)
         test.availability = WorstAvailability()
         try:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from math import prod
 from types import NoneType
@@ -33,6 +33,7 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     copy_containers,
 )
+from wavetank.stateful.options.claim_state import ClaimState
 from wavetank.stateful.options.request_claims import services_of_claims
 from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
@@ -133,6 +134,17 @@ class MachineTimelineTarget(TimelineTarget):
     def claimed_services(self) -> set[ObjectKey]:
         functions = (each.function for each in self._execution.definitions.invariants)
         return services_of_claims(functions, control_plane_of(self.run.state))
+
+    def view_of_claims(self) -> Hashable | None:
+        test = self._machine._wavetank_test
+        test.claim_state = test.claim_state or ClaimState(self._machine)
+        return test.claim_state.view(self._execution)
+
+    def count_skipped(self, actions: int) -> None:
+        self._execution.skipped_actions = actions
+
+    def may_be_disturbed(self) -> bool:
+        return bool(self._definitions.rules) or super().may_be_disturbed()
 
     def waits_until(self) -> int:
         return max(super().waits_until(), self._execution.own_invariants.last_deadline())

@@ -83,14 +83,14 @@ class _Unwatchable(Exception):
 class SharedState:
     """The mutable objects that a ``machine`` class's code and the other ``roots`` can reach.
 
-    ``obstacle`` says why they cannot be watched, or is "".
+    ``obstacle`` says why they cannot be watched, or is "". ``names`` are all that the code uses.
     """
 
     def __init__(self, machine: type[Any], roots: Iterable[object]) -> None:
         self._own_packages = {_package(each.__module__) for each in machine.__mro__}
         self._watched: list[object] = []
         self._seen: dict[tuple[int, bool], object] = {}
-        self.obstacle = ""
+        self.obstacle, self.names = "", set[str]()
         pending = [(each, True) for each in (machine, *roots)]
         try:
             while pending:
@@ -176,6 +176,7 @@ class SharedState:
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
         names = set(_names_in(function.__code__))
+        self.names |= names
         if external := names & _EXTERNAL_NAMES:
             raise _Unwatchable(f"{function.__qualname__} uses {min(external)}")
         yield from (function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ()))

@@ -1,0 +1,62 @@
+"""Decides whether a machine's claims depend on nothing but the view of the present state.
+
+Only then may a timeline end in a state that was already explored (``explored.py``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Any
+
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.invariant import Kind, is_user_declared
+from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.search.timelines.state_view import HISTORY_FIELDS
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.workers.side_effects import SharedState
+
+_HISTORY_NAMES = frozenset(
+    (
+        *HISTORY_FIELDS,
+        *(k for k, v in vars(ControlPlane).items() if callable(v) and not k.startswith("__")),
+        *("current_run", "known", "_wavetank", "_wavetank_run", "_wavetank_test"),
+        *("getattr", "attrgetter", "asdict", "vars", "eval", "hash", "id", "print"),
+    )
+) - {*dir(ClusterQueries), "now", "object", "stored_object", "stored_objects"}
+"""The names by which code can read the history of a run, or may do so."""
+
+
+class ClaimState:
+    """What the code of a ``machine`` class, and of its declared invariants, can remember."""
+
+    def __init__(self, machine: Any) -> None:
+        execution, cls = machine._wavetank, type(machine)
+        own = [each for each in execution.setup.start.checker.invariants if is_user_declared(each)]
+        self._shared = SharedState(cls, (machine._wavetank_factory, own, execution.run.model))
+        self._is_watchable = not (
+            self._shared.obstacle
+            or self._shared.names & _HISTORY_NAMES
+            or execution.definitions.has_assertions
+            or machine.defect is not None
+            or registered_controllers()
+        )
+
+    def view(self, execution: Execution[Any]) -> Hashable | None:
+        """Return the open deadlines of a run, or None if its claims may have any other state."""
+        run, own, machine = execution.run, execution.own_invariants, execution.machine
+        config = control_plane_of(run.state).config
+        is_stateless = (
+            self._is_watchable
+            and config is control_plane_of(execution.setup.start.state).config
+            and not config.real_components
+            and all(e.kind is Kind.ALWAYS and is_user_declared(e) for e in run.checker.invariants)
+            and not run.readings.ghosts
+            and own.invariants is execution.definitions.invariants
+            and execution.meter is None
+            and machine._wavetank_test.set_aside is None
+            and vars(machine).keys() <= execution.built_in_attributes
+            and not self._shared.has_changed()
+        )
+        return frozenset(own.false_since.items()) if is_stateless else None
