@@ -123,8 +123,8 @@ class FairSchedule:
     A real start-up outlasts that work. Otherwise a whole rollout fits into one endpoint update.
     """
 
-    settled_state: Any = None
-    """The last state in which no process had work left."""
+    pass_start: Any = None
+    """The state in which the last pass began."""
 
     was_cut_short = False
     """Whether :meth:`play_out` has ended in a cluster that keeps changing."""
@@ -142,6 +142,7 @@ class FairSchedule:
         self._last_plane: ControlPlane | None = None
         self._changed_at = self._polled_at = self._changes = 0
         self._livelocks = 0
+        self._passes = 0, 0, 0
 
     def note(self, before: Any, action: Action, after: Any) -> None:
         """Record a step of the run, whoever chose it."""
@@ -149,10 +150,10 @@ class FairSchedule:
             self._last_plane = None
 
     def view(self) -> Hashable:
-        """Return what its steps after a change depend on, besides the ``settled_state``."""
+        """Return what its steps after a change depend on, besides the state at ``pass_start``."""
         outages = self.outages
         ends = tuple(outages.ends_in(0).items())
-        return self.order, tuple(outages.held), tuple(outages.late), ends, self._livelocks
+        return self.order, tuple(outages.held), tuple(outages.late), ends, self._passes
 
     def fairly(self, action: Action) -> Iterable[Action]:
         """Return the action, or the fair steps that replace it if it passes time."""
@@ -191,13 +192,14 @@ class FairSchedule:
         pods, busy_passes = len(self._plane.objects("Pod")), 0
         max_busy_passes = max(MIN_BUSY_PASSES, (MAX_BUSY_PASSES + pods) >> 2 * livelocks)
         for _ in range(MAX_PASSES + pods):
-            before = self._current()
+            before = self.pass_start = self._current()
+            self._passes = no_op_passes, busy_passes, livelocks
             yield from self._enabled(self._repairs())
             yield from self._enabled(self._work_actions())
             no_op_passes = no_op_passes + 1 if is_retry_only_step(before, self._current()) else 0
             if self._current() is before or no_op_passes >= MAX_NO_OP_PASSES:
                 before, no_op_passes, busy_passes = self._current(), 0, 0
-                self.settled_state = before
+                self._passes = 0, 0, livelocks
                 node_pool = due_node_operation_steps(self._plane)
                 for group in chain(self._when_processes_are_idle(others), (node_pool,)):
                     for action in self._enabled(group):

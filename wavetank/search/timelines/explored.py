@@ -34,11 +34,14 @@ class ExploredStates:
         Return what was skipped. ``progress`` says how much has been played.
         """
         schedule, last = subject.schedule, control_plane_of(subject.run.state)
+        changed_at: int | None = None
         passed: list[tuple[Hashable, Progress]] = []
         for action in schedule.play_out(subject.waits_until):
-            if (state := subject.run.state) is schedule.settled_state:
+            if (state := subject.run.state) is schedule.pass_start:
                 before, last = last, control_plane_of(state)
-                if has_cluster_changed(before, last) and (view := _view(subject)) is not None:
+                changed_at = last.clock if has_cluster_changed(before, last) else changed_at
+                # A change resets the schedule's memory of which timers have fired.
+                if changed_at == last.clock and (view := _view(subject)) is not None:
                     if (skipped := self._rest.get((action, view))) is not None:
                         break
                     passed.append(((action, view), progress()))
