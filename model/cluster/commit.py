@@ -13,7 +13,9 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Request
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.informers import add_synced_informer
 from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Observation
@@ -40,7 +42,17 @@ def commit_store_write(
             pods = (*pods, key_of(obj))
         elif obj.kind == "Node" and obj.metadata.name in plane.machines:
             plane = _sync_machine_capacity(plane, obj)
+        if obj.kind == Node.kind and event.kind == "delete" and plane.config.default_cluster:
+            plane = _watch_nodes_for_endpoints(plane)
     return evolve(plane, store=store, pods=pods), tuple(observations)
+
+
+def _watch_nodes_for_endpoints(plane: ControlPlane) -> ControlPlane:
+    """Let the EndpointSlice controller see Nodes. Most runs delete none, and save the informer."""
+    for name in plane.names:
+        if name.startswith(ENDPOINT_SLICE_CONTROLLER.name):
+            plane = add_synced_informer(plane, name, Node.kind)
+    return plane
 
 
 def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:

@@ -7,6 +7,7 @@ import pytest
 from tests.stateful.traffic_apps import app, http_route, ingress, write
 from wavetank.model.services.ingress import SERVICE_UPSTREAM_ANNOTATION
 from wavetank.model.services.topology_routing import hint_names
+from wavetank.stateful import NetworkMachine
 
 MODE, OLD_MODE = (f"service.kubernetes.io/topology-{each}" for each in ("mode", "aware-hints"))
 
@@ -88,6 +89,7 @@ def test_retries_stay_with_the_backends_of_the_clients_node(start, documents, st
     cluster.inject("crash_node", node_of(cluster))
     failures = cluster.state.failing_requests("web", allow_partial=True)
     assert len({node for each in failures for node in each.nodes}) == stranded
+    assert all("retries do not reach a pod that answers" in e.message for e in failures if e.pod)
 
 
 def hints(cluster):
@@ -128,16 +130,17 @@ def test_automatic_hints_follow_the_nodes(start):
 @pytest.mark.parametrize(
     ("service", "is_kept"),
     [
+        ({}, False),
         ({"trafficDistribution": "PreferSameZone"}, False),
-        ({"trafficDistribution": "PreferSameZone", "publishNotReadyAddresses": True}, True),
+        ({"publishNotReadyAddresses": True}, True),
     ],
 )
 def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, service, is_kept):
-    cluster = start(app(**service))
+    cluster = start([*app(**service), *app("cart", replicas=1)], check_model=True)
 
     def has_endpoint():
         slices = cluster.state.objects("EndpointSlice")
-        return any(e.node_name == node for each in slices for e in each.endpoints)
+        return any(e.node_name == node and "web" in e.pod for s in slices for e in s.endpoints)
 
     cluster.kubectl.delete_node(node := node_of(cluster), drain_timeout=0)
     cluster.run_for(1)
@@ -145,3 +148,13 @@ def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, serv
     cluster.kubectl.scale("web", 3)
     cluster.run_for(1)
     assert has_endpoint() is is_kept
+
+
+@pytest.mark.slow
+def test_a_zone_without_pods_borrows_an_endpoint(start):
+    deployment, service = app(replicas=3)
+    documents = [deployment, annotated(service, {MODE: "Auto"}), *nodes(*"aaab")]
+    cluster = start(documents, durations={"endpoints": 1}, machine=NetworkMachine, check_model=True)
+    cluster.kubectl.drain("n4")
+    cluster.run_for(10)
+    assert hints(cluster) == {"a": 2, "b": 1}

@@ -7,6 +7,7 @@ are computed from the EndpointSlices, without calling the model's proxy code.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
+from typing import Any
 
 from attrs import frozen
 
@@ -36,12 +37,10 @@ def _hinted_backend_sets(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str, is_local: bool
 ) -> Iterator[Backends]:
     """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
-    zones = {
-        each.rest.get("zone")
-        for endpoint_slice in slices
-        for each in endpoint_slice.endpoints
-        if each.rest
-    }
+    endpoints: list[Any] = [each.rest for one in slices for each in one.endpoints]
+    hints: list[Any] = [each["hints"] for each in endpoints if each.get("hints")]
+    zones = {each.get("zone") for each in endpoints}
+    zones |= {zone["name"] for each in hints for zone in each.get("forZones") or ()}
     for zone in filter(None, zones) if not is_local else ():
         yield expected_backends(
             port, slices, "", topology_hints_for({"topology.kubernetes.io/zone": str(zone)}, node)
