@@ -7,6 +7,7 @@ from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.model.cluster.failures import CrashNode
 from wavetank.search.timelines.visits import VisitPlayer
 from wavetank.stateful import requests_succeed, within_seconds
 from wavetank.stateful.options.claim_state import ClaimState
@@ -39,8 +40,8 @@ def visits(monkeypatch):
 @pytest.mark.parametrize(
     "options",
     [
-        {"user_operations": ["drain"]},
-        {"user_operations": ["rollout_restart"], "max_user_operations": 1, "faults": {"crash_node": 1}},
+        {"user_operations": ["drain"], "max_user_operations": 2},
+        {"user_operations": ["cordon"], "max_user_operations": 1, "faults": {"crash_node": 1}},
     ],
 )
 def test_pruning_saves_steps_and_changes_nothing_else(app, monkeypatch, visits, options):
@@ -170,28 +171,18 @@ def test_a_deadline_about_named_nodes_is_refuted(cordons, nodes):
 
 def test_replicas_on_equal_nodes_are_different_targets(app):
     """A rollout deletes the first of two equal pods, so it matters which node has crashed."""
+    strategy = "RollingUpdate, rollingUpdate: {maxUnavailable: 1}"
 
-    def is_refuted(node):
-        class Rollout(app(deployment(strategy="RollingUpdate, rollingUpdate: {maxUnavailable: 1}"))):
-            faults = {"crash_node": 1}
-            user_operations = ["rollout"]
-            max_user_operations, max_disturbances, vary = 1, 2, ()
+    class Rollout(app(deployment(strategy=strategy))):
+        faults = {"crash_node": 1}
+        user_operations = ["rollout"]
+        max_user_operations, max_disturbances, vary = 1, 2, ()
 
-            @invariant()
-            def serves(self):
-                is_down = not self.state.processes[f"kubelet-{node}"].up
-                is_unnoticed = self.state.get("Node", node).status.ready == "True"
-                ready = self.state.ready_pods("web")
-                is_last = len(ready) == 1 and ready[0].spec.containers[0].image == "web:v1"
-                assert not (is_down and is_unnoticed and is_last and ready[0].spec.node_name == node)
+        @invariant()
+        def a_pod_serves(self):
+            assert self.state.serving_pods("web")
 
-        try:
-            run_test(Rollout)
-        except AssertionError:
-            return True
-        return False
-
-    assert is_refuted("n1") != is_refuted("n2")
+    assert CrashNode("n2") in counterexample(Rollout).actions
 
 
 def test_no_pair_is_visited_if_the_limits_allow_one_disturbance(cordons, visits):

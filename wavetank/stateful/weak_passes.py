@@ -23,7 +23,8 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
-from wavetank.stateful.execution.execution import Execution, RunPhase
+from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
 from wavetank.stateful.options.mistakes import option_names
 from wavetank.stateful.options.operation_claims import Unfinished, unfinished_operations
 from wavetank.stateful.options.request_claims import is_request_claim, reached_callers
@@ -70,6 +71,8 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_missed_deadline
+        # The timelines have played each operation out under other assumptions.
+        has_ended &= execution.mode is RunMode.REPLAY or not isinstance(execution.start, Assumptions)
         if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
             found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
     for key, cause in found:

@@ -149,9 +149,14 @@ class FairSchedule:
         if self.outages.note(before, action, after):
             self._last_plane = None
 
-    def view(self) -> Hashable:
-        """Return what its steps after a change depend on, besides the state at ``pass_start``."""
-        outages = self.outages
+    def view(self) -> Hashable | None:
+        """Return what its further steps depend on, besides the state at ``pass_start``.
+
+        Return None unless the cluster has just changed, which resets the memory of past polls.
+        """
+        plane, outages = self._plane, self.outages
+        if self._changed_at != plane.clock and not self._has_changed(plane):
+            return None
         ends = tuple(outages.ends_in(0).items())
         return self.order, tuple(outages.held), tuple(outages.late), ends, self._passes
 
@@ -344,7 +349,7 @@ class FairSchedule:
     def _timer_delays(self) -> tuple[int, ...]:
         """Return the seconds until each timer that matters in an idle cluster, ascending."""
         plane = self._plane
-        if self._last_plane is None or has_cluster_changed(self._last_plane, plane):
+        if self._has_changed(plane):
             self._changed_at, self._polled_at = (
                 plane.clock,
                 plane.clock + seconds_until_all_polled(plane),
@@ -360,6 +365,9 @@ class FairSchedule:
         if self.observes_listening and plane.config.scripts_containers:
             ends += _listening_delays(plane)
         return tuple(sorted((*waits, *ends))) if ends else waits
+
+    def _has_changed(self, plane: ControlPlane) -> bool:
+        return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
         return PassTime(

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import TypeAlias
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.search.timelines.playback import recovery_steps
 from wavetank.search.timelines.state_view import view_of
 from wavetank.search.timelines.target import TimelineTarget
@@ -33,18 +31,12 @@ class ExploredStates:
 
         Return what was skipped. ``progress`` says how much has been played.
         """
-        schedule, last = subject.schedule, control_plane_of(subject.run.state)
-        changed_at: int | None = None
-        passed: list[tuple[Hashable, Progress]] = []
+        schedule, passed = subject.schedule, list[tuple[Hashable, Progress]]()
         for action in schedule.play_out(subject.waits_until):
-            if (state := subject.run.state) is schedule.pass_start:
-                before, last = last, control_plane_of(state)
-                changed_at = last.clock if has_cluster_changed(before, last) else changed_at
-                # A change resets the schedule's memory of which timers have fired.
-                if changed_at == last.clock and (view := _view(subject)) is not None:
-                    if (skipped := self._rest.get((action, view))) is not None:
-                        break
-                    passed.append(((action, view), progress()))
+            if subject.run.state is schedule.pass_start and (view := _view(subject)) is not None:
+                if (skipped := self._rest.get((action, view))) is not None:
+                    break
+                passed.append(((action, view), progress()))
             subject.take(action)
         else:
             for action in recovery_steps(subject, is_brief=True):
@@ -60,6 +52,7 @@ class ExploredStates:
 
 def _view(subject: TimelineTarget) -> Hashable | None:
     """Return all that the rest of the timeline depends on, or None if that is not known."""
-    claims = subject.view_of_claims()
-    cluster = None if claims is None else view_of(subject.run.state)
-    return None if cluster is None else (cluster, claims, subject.schedule.view())
+    if (schedule := subject.schedule.view()) is None or (claims := subject.view_of_claims()) is None:
+        return None
+    cluster = view_of(subject.run.state)
+    return None if cluster is None else (cluster, claims, schedule)
