@@ -79,7 +79,9 @@ def find_failing_requests(
 
     if type(target) is not str:
         return search()
-    return _results.get(plane, (target, repr(needs), bool(allow_partial), connection_seconds), search)
+    return _results.get(
+        plane, (target, repr(needs), bool(allow_partial), connection_seconds), search
+    )
 
 
 class _Search:

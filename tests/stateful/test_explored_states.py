@@ -10,7 +10,7 @@ from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.search.timelines.visits import VisitPlayer
 from wavetank.stateful import requests_succeed, within_seconds
-from wavetank.stateful.options.claim_state import ClaimState
+from wavetank.stateful.phases.claim_state import ClaimState
 
 pytestmark = [pytest.mark.usefixtures("whole_search"), pytest.mark.slow]
 

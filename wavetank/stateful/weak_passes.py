@@ -72,7 +72,9 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
         has_ended &= not execution.own_invariants.has_missed_deadline
         # The timelines have played each operation out under other assumptions.
-        has_ended &= execution.mode is RunMode.REPLAY or not isinstance(execution.start, Assumptions)
+        has_ended &= execution.mode is RunMode.REPLAY or not isinstance(
+            execution.start, Assumptions
+        )
         if has_ended and (setup.claims is not None or is_plain_test(execution.machine)):
             found += (*_operation_gaps(execution, gaps), *_deadline_gaps(execution, plane))
     for key, cause in found:

@@ -52,7 +52,9 @@ class ExploredStates:
 
 def _view(subject: TimelineTarget) -> Hashable | None:
     """Return all that the rest of the timeline depends on, or None if that is not known."""
-    if (schedule := subject.schedule.view()) is None or (claims := subject.view_of_claims()) is None:
+    if (schedule := subject.schedule.view()) is None or (
+        claims := subject.view_of_claims()
+    ) is None:
         return None
     cluster = view_of(subject.run.state)
     return None if cluster is None else (cluster, claims, schedule)

@@ -29,7 +29,11 @@ _VERSIONED_PREFIXES = (store_prefix("ConfigMap"), store_prefix("Secret"))
 """The objects of which containers remember the resourceVersion."""
 
 _other_fields = attrgetter(
-    *(f.name for f in fields(ControlPlane) if f.name not in (*HISTORY_FIELDS, "config", "processes"))
+    *(
+        f.name
+        for f in fields(ControlPlane)
+        if f.name not in (*HISTORY_FIELDS, "config", "processes")
+    )
 )
 
 

@@ -21,12 +21,12 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import setup_under
-from wavetank.stateful.options.claim_state import ClaimState
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.reduction import ReducedSetups, Reduction, Scope
 from wavetank.stateful.options.setup import MachineSetup, load_machine_setup
 from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import counting_totals
 from wavetank.stateful.support.hypothesis_context import has_fixed_choices
 from wavetank.stateful.support.overhead import reduced_gc_frequency

@@ -33,8 +33,8 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     copy_containers,
 )
-from wavetank.stateful.options.claim_state import ClaimState
 from wavetank.stateful.options.request_claims import services_of_claims
+from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.support.strategy_values import MAX_EXAMPLES, choose_example
 
