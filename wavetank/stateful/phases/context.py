@@ -120,7 +120,8 @@ class MachineTest:
         if reduction is not None and reduction.scope is Scope.SLICE:
             return self.reduced_setups.sliced(reduction, assumptions)
         if assumptions != LUCKIEST and setup.assumptions is not None:
-            setup = self._other_setups.pop(assumptions, None) or setup_under(setup, assumptions)
+            known = self._other_setups.pop(assumptions, None)
+            setup = known or setup_under(setup, assumptions)
             self._other_setups[assumptions] = setup
             for each in [each for each in self._other_setups if each.chosen][:-MAX_CHOSEN_SETUPS]:
                 del self._other_setups[each]
