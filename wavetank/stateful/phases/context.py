@@ -26,6 +26,7 @@ from wavetank.stateful.options.filters import watching_queries
 from wavetank.stateful.options.reduction import ReducedSetups, Reduction, Scope
 from wavetank.stateful.options.setup import MachineSetup, load_machine_setup
 from wavetank.stateful.options.shadowed import read_option
+from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.statistics import counting_totals
 from wavetank.stateful.support.hypothesis_context import has_fixed_choices
 from wavetank.stateful.support.overhead import reduced_gc_frequency
@@ -86,6 +87,7 @@ class MachineTest:
     - ``last_shrunk``: without the runner, the last failure's script and its shrunk form.
     - ``selections``: the subjects of each invariant that has some, in the first run to check it.
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
+    - ``claim_state``: what its claims can remember, once a timeline has asked.
     """
 
     def __init__(self, machine: type[ModelMachine[Any]], *, default_cluster: bool = True) -> None:
@@ -101,6 +103,7 @@ class MachineTest:
         self.selections: dict[str, Selection] = {}
         self.set_aside: set[tuple[str, str]] | None = None
         self.reduction: Reduction | None = None
+        self.claim_state: ClaimState | None = None
         self.random_share = 1.0
         self._has_generated = False
         self._setup: MachineSetup | str | None = None
@@ -117,7 +120,8 @@ class MachineTest:
         if reduction is not None and reduction.scope is Scope.SLICE:
             return self.reduced_setups.sliced(reduction, assumptions)
         if assumptions != LUCKIEST and setup.assumptions is not None:
-            setup = self._other_setups.pop(assumptions, None) or setup_under(setup, assumptions)
+            known = self._other_setups.pop(assumptions, None)
+            setup = known or setup_under(setup, assumptions)
             self._other_setups[assumptions] = setup
             for each in [each for each in self._other_setups if each.chosen][:-MAX_CHOSEN_SETUPS]:
                 del self._other_setups[each]
