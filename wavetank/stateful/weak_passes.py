@@ -23,7 +23,8 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
-from wavetank.stateful.execution.execution import Execution, RunPhase
+from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
 from wavetank.stateful.options.mistakes import option_names
 from wavetank.stateful.options.operation_claims import Unfinished, unfinished_operations
 from wavetank.stateful.options.request_claims import is_request_claim, reached_callers
@@ -240,6 +241,8 @@ def _load_gaps(plane: ControlPlane) -> Iterator[tuple[str, str]]:
 
 def _operation_gaps(execution: Execution[Any], gaps: Gaps) -> Iterator[tuple[str, str]]:
     """Yield a gap for the first operation of each kind that the run leaves unfinished."""
+    if execution.mode is RunMode.LIVE and isinstance(execution.start, Assumptions):
+        return  # the timelines have played each operation out with slow containers
     machine, has_claims = execution.machine, bool(execution.own_invariants.invariants)
     pending = {
         each.title: each

@@ -11,7 +11,7 @@ Faults stay in place (``outages.py``).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import chain
 from random import Random
@@ -123,6 +123,12 @@ class FairSchedule:
     A real start-up outlasts that work. Otherwise a whole rollout fits into one endpoint update.
     """
 
+    pass_start: Any = None
+    """The state in which the last pass began."""
+
+    was_cut_short = False
+    """Whether :meth:`play_out` has ended in a cluster that keeps changing."""
+
     def __init__(
         self, model: Model[Any], current: Callable[[], Any], order: StepOrder = DEFAULT_STEP_ORDER
     ) -> None:
@@ -136,11 +142,23 @@ class FairSchedule:
         self._last_plane: ControlPlane | None = None
         self._changed_at = self._polled_at = self._changes = 0
         self._livelocks = 0
+        self._passes = 0, 0, 0
 
     def note(self, before: Any, action: Action, after: Any) -> None:
         """Record a step of the run, whoever chose it."""
         if self.outages.note(before, action, after):
             self._last_plane = None
+
+    def view(self) -> Hashable | None:
+        """Return what its further steps depend on, besides the state at ``pass_start``.
+
+        Return None unless the cluster has just changed, which resets the memory of past polls.
+        """
+        plane, outages = self._plane, self.outages
+        if self._changed_at != plane.clock and not self._has_changed(plane):
+            return None
+        ends = tuple(outages.ends_in(0).items())
+        return self.order, tuple(outages.held), tuple(outages.late), ends, self._passes
 
     def fairly(self, action: Action) -> Iterable[Action]:
         """Return the action, or the fair steps that replace it if it passes time."""
@@ -179,12 +197,14 @@ class FairSchedule:
         pods, busy_passes = len(self._plane.objects("Pod")), 0
         max_busy_passes = max(MIN_BUSY_PASSES, (MAX_BUSY_PASSES + pods) >> 2 * livelocks)
         for _ in range(MAX_PASSES + pods):
-            before = self._current()
+            before = self.pass_start = self._current()
+            self._passes = no_op_passes, busy_passes, livelocks
             yield from self._enabled(self._repairs())
             yield from self._enabled(self._work_actions())
             no_op_passes = no_op_passes + 1 if is_retry_only_step(before, self._current()) else 0
             if self._current() is before or no_op_passes >= MAX_NO_OP_PASSES:
                 before, no_op_passes, busy_passes = self._current(), 0, 0
+                self._passes = 0, 0, livelocks
                 node_pool = due_node_operation_steps(self._plane)
                 for group in chain(self._when_processes_are_idle(others), (node_pool,)):
                     for action in self._enabled(group):
@@ -321,6 +341,7 @@ class FairSchedule:
                 return
             keeps_changing = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
             if keeps_changing and clock >= max(began + MIN_SECONDS, waits_until()):
+                self.was_cut_short = True
                 return
             ticks += 1
             yield self._tick(waits[0])
@@ -328,7 +349,7 @@ class FairSchedule:
     def _timer_delays(self) -> tuple[int, ...]:
         """Return the seconds until each timer that matters in an idle cluster, ascending."""
         plane = self._plane
-        if self._last_plane is None or has_cluster_changed(self._last_plane, plane):
+        if self._has_changed(plane):
             self._changed_at, self._polled_at = (
                 plane.clock,
                 plane.clock + seconds_until_all_polled(plane),
@@ -344,6 +365,9 @@ class FairSchedule:
         if self.observes_listening and plane.config.scripts_containers:
             ends += _listening_delays(plane)
         return tuple(sorted((*waits, *ends))) if ends else waits
+
+    def _has_changed(self, plane: ControlPlane) -> bool:
+        return self._last_plane is None or has_cluster_changed(self._last_plane, plane)
 
     def _tick(self, seconds: int) -> PassTime:
         return PassTime(

@@ -156,6 +156,7 @@ class Execution(Generic[W]):
     - ``built_in_attributes``: the machine's attributes that are not the user's.
     - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
     - ``steps_before_read``: its length when the user's code last looked at the cluster.
+    - ``skipped_actions``: the length of a timeline after the explored state in which it ended.
     - ``gaps``: the user's calls that had no effect, and those that had one.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
@@ -193,7 +194,7 @@ class Execution(Generic[W]):
         self.unrecovered = ""
         self.gaps: Gaps = {}
         self.has_seen_blocked_drain = False
-        self.random_waits = self.steps_before_read = 0
+        self.random_waits = self.steps_before_read = self.skipped_actions = 0
         self.steps_before_claim: int | None = None
         self.meter: AvailabilityMeter | None = None
 

@@ -9,13 +9,14 @@ from hypothesis import strategies as st
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
+from wavetank.search.assumptions.drawn_placement import draw_label
 from wavetank.stateful.support.stored_draws import DrawFunction
 
 
 def draw_assumptions(
     space: AssumptionSpace, draw: DrawFunction, *, is_only_aim: bool
 ) -> Assumptions:
-    """Draw each duration of each container from its whole range, and one of the placements.
+    """Draw each duration of each container from its whole range, and the placement.
 
     Only a run that draws nothing can check the built-in invariants or stall components. About one
     in two does that, or one in four if the user's claims under fair time are the only aim.
@@ -27,8 +28,14 @@ def draw_assumptions(
         for key, name, each in space.variables()
     }
     chosen = {name: drawn for name, (drawn, least) in seconds.items() if drawn != least}
-    placement = draw(st.sampled_from(("", *space.placements)))
-    return Assumptions(placement=placement, chosen=FrozenMap(chosen))
+    return Assumptions(placement=_draw_placement(space, draw), chosen=FrozenMap(chosen))
+
+
+def _draw_placement(space: AssumptionSpace, draw: DrawFunction) -> str:
+    """Draw a node for each pod in half of the runs, and one of the known placements in the rest."""
+    if (moves := space.worst.moves) is not None and draw(st.booleans()):
+        return draw_label(moves, lambda count: draw(st.integers(0, count - 1)))
+    return str(draw(st.sampled_from(("", *space.placements))))
 
 
 def plainest(assumptions: Assumptions, fails: Callable[[Assumptions], bool]) -> Assumptions:
