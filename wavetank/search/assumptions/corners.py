@@ -23,6 +23,9 @@ from wavetank.search.assumptions.durations import (
 MAX_CORNERS = 16
 """Most corners that are all tried. Beyond that, one container at a time differs from the others."""
 
+INNER_POINTS = (0.5, 0.25, 0.75)
+"""Where in their ranges the durations are, between the corners."""
+
 _OF_CONTAINERS = (STARTUP, RUN, SHUTDOWN)
 
 
@@ -46,6 +49,17 @@ def further_corners(space: AssumptionSpace) -> list[Assumptions]:
         # A late probe delays readiness, but an early one is the first to restart a container.
         corners.append(Assumptions(tuple(name for name in slow if name != PROBE_PHASE)))
     return [each for each in corners if each != LUCKIEST]
+
+
+def inner_points(space: AssumptionSpace) -> list[Assumptions]:
+    """Return a few points between the corners, at which all containers are equally far."""
+    ranges = {f"{n} {key}": each for key, n, each in space.variables() if n in _OF_CONTAINERS}
+    routing = tuple(name for name in space.varying() if name in CLUSTER_DURATIONS)
+    points = (
+        {name: each.least + round(part * (each.most - each.least)) for name, each in ranges.items()}
+        for part in INNER_POINTS
+    )
+    return [*dict.fromkeys(Assumptions(routing, chosen=FrozenMap(each)) for each in points if each)]
 
 
 def _slow_sets(

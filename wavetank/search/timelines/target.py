@@ -122,6 +122,10 @@ class TimelineTarget:
         """Return what the checks remember of the run so far, or None if that is not known."""
         return None
 
+    def has_symmetric_claims(self) -> bool:
+        """Return whether the checks certainly cannot tell equal nodes or pods apart."""
+        return False
+
     def count_skipped(self, actions: int) -> None:
         """Record that the timeline's last actions are those of another, and were not taken."""
 

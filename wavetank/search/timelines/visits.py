@@ -35,6 +35,7 @@ from wavetank.search.timelines.playback import (
     play_disturbances,
     settle_and_recover,
 )
+from wavetank.search.timelines.symmetry import without_symmetric_targets
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
 from wavetank.search.timelines.timeline import Disturbance, HealFaults, SchedulePoint, Timeline
 
@@ -52,12 +53,16 @@ class SearchStage(IntEnum):
 
 @frozen
 class Slot:
-    """A place for one more disturbance. ``actor`` and ``due`` are as in ``InjectionPoints``."""
+    """A place for one more disturbance. ``actor`` and ``due`` are as in ``InjectionPoints``.
+
+    ``is_last`` says that no timeline will add another after it.
+    """
 
     point: SchedulePoint
     rank: InjectionPriority
     actor: str | None = None
     due: str = ""
+    is_last: bool = False
 
 
 @frozen
@@ -200,6 +205,9 @@ class VisitPlayer:
             actions = request_faults(subject.rules, run.state, getattr(request, "process", ""))
         else:
             actions = subject.select(possible_disturbances(subject.rules, run.state))
+            is_quiet = slot.actor is None and not subject.schedule.outages.held
+            if slot.is_last and is_quiet and subject.has_symmetric_claims():
+                actions = without_symmetric_targets(run.state, actions)
         kinds: dict[object, list[Disturbance]] = {}
         for choice in subject.rule_choices() if request is None else ():
             kinds[choice.rule] = [choice]

@@ -13,6 +13,7 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.search.assumptions.assumptions import (
     LUCKIEST,
 )
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.options.closing_servers import describe_failure_if_closed
@@ -30,6 +31,9 @@ from wavetank.stateful.phases.timelines import (
 )
 from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+
+MIN_PAIRS = 50
+"""The number of pairs from which the timelines replace a part of the default random runs."""
 
 
 def search_timelines_of_class(test: MachineTest, wanted: settings) -> None:
@@ -64,6 +68,8 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
         totals.scope = scope_of(setup.assumptions, order)
         totals.assumptions = tuple(describe_each(setup.assumptions, order))
         _warn_if_ports_must_stay_open(machine, wanted)
+        has_pairs = order.coverage()[LUCKIEST].played[SearchStage.PAIRS] >= MIN_PAIRS
+        machine._wavetank_test.has_searched_application = has_pairs and setup.defers_built_ins
     return TimelineOutcome()
 
 

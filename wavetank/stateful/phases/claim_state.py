@@ -27,6 +27,11 @@ _HISTORY_NAMES = frozenset(
 ) - {*dir(ClusterQueries), "now", "object", "stored_object", "stored_objects"}
 """The names by which code can read the history of a run, or may do so."""
 
+_IDENTIFYING_NAMES = frozenset(
+    ("metadata", "spec", "status", "get", "object", "objects", "nodes", "machines", "pod", "node")
+)
+"""The names by which code can tell equal nodes or pods apart. Counting pods needs none."""
+
 
 class ClaimState:
     """What the code of a ``machine`` class, and of its declared invariants, can remember."""
@@ -35,6 +40,7 @@ class ClaimState:
         execution, cls = machine._wavetank, type(machine)
         own = [each for each in execution.setup.start.checker.invariants if is_user_declared(each)]
         self._shared = SharedState(cls, (machine._wavetank_factory, own, execution.run.model))
+        self.is_symmetric = self._shared.names.isdisjoint(_IDENTIFYING_NAMES)
         self._is_watchable = not (
             self._shared.obstacle
             or self._shared.names & _HISTORY_NAMES

@@ -84,6 +84,7 @@ class MachineTest:
     - ``starts``: the source of generated clusters, if the machine has them.
     - ``reduction``: where its timelines are being played, or None for the cluster as it is given.
     - ``random_share``: the share of ``max_examples`` that random runs get.
+    - ``has_searched_application``: whether timelines have passed pairs of the user's claims alone.
     - ``last_shrunk``: without the runner, the last failure's script and its shrunk form.
     - ``selections``: the subjects of each invariant that has some, in the first run to check it.
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
@@ -104,7 +105,7 @@ class MachineTest:
         self.set_aside: set[tuple[str, str]] | None = None
         self.reduction: Reduction | None = None
         self.claim_state: ClaimState | None = None
-        self.random_share = 1.0
+        self.random_share, self.has_searched_application = 1.0, False
         self._has_generated = False
         self._setup: MachineSetup | str | None = None
         self._other_setups: dict[Assumptions, MachineSetup] = {}

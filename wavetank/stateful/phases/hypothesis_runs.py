@@ -18,6 +18,9 @@ from wavetank.stateful.support.cpu_limit import OutOfTime
 REUSED_SHARE = 0.1
 """The share of ``max_examples`` that Hypothesis spends on stored cases when it also generates."""
 
+SHARE_AFTER_TIMELINES = 0.4
+"""The share of the default ``max_examples`` that an application's test runs after its timelines."""
+
 MIN_RUNS = 5
 """Fewest random runs in a large cluster. Some are needed to store a failing timeline."""
 
@@ -39,10 +42,14 @@ def replay_stored_failures(test: MachineTest, wanted: settings) -> BaseException
 
 
 def run_random_cases(test: MachineTest, wanted: settings) -> BaseException | None:
-    """Run Hypothesis with the test's own settings and seed, but less often in a large cluster."""
-    if (
-        runs := max(round(test.random_share * wanted.max_examples), MIN_RUNS)
-    ) < wanted.max_examples:
+    """Run Hypothesis with the test's own settings and seed, but less often in a large cluster.
+
+    The default number of runs is also lower once the timelines have covered an application.
+    """
+    share = test.random_share
+    if test.has_searched_application and wanted.max_examples == test.machine.default_examples:
+        share = min(share, SHARE_AFTER_TIMELINES)
+    if (runs := max(round(share * wanted.max_examples), MIN_RUNS)) < wanted.max_examples:
         wanted = settings(wanted, max_examples=runs)
     return _run_hypothesis(test, CaseSource.RANDOM_RUNS, wanted)
 

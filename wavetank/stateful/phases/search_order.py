@@ -1,7 +1,7 @@
 """The order in which a machine's timelines are played under its assumptions: likely failures first.
 
 1. The first single disturbances under each of the main assumptions, and then the others.
-2. The single disturbances in the further corners of the durations.
+2. The single disturbances in the further corners of the durations, and between them.
 3. Other timings and pairs, under each of the main assumptions.
 """
 
@@ -16,7 +16,7 @@ from hypothesis import settings
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.search.assumptions.corners import further_corners
+from wavetank.search.assumptions.corners import further_corners, inner_points
 from wavetank.search.timelines.search import SearchStage, TimelineCoverage, TimelineSearch
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.phases.timelines import new_timeline_search, step_unit
@@ -40,6 +40,7 @@ class SearchOrder:
     The caller plays a turn to its end before it asks for the next.
 
     - ``main``, ``corners``: the main assumptions and the further corners, once they are known.
+    - ``between``: the points between the corners.
     - ``not_converged``: why the cluster does not start under some of them.
     """
 
@@ -50,6 +51,7 @@ class SearchOrder:
         self._ended: dict[Assumptions, TimelineCoverage] = {}
         self.main: list[Assumptions] = []
         self.corners: list[Assumptions] = []
+        self.between: list[Assumptions] = []
         self.not_converged: dict[Assumptions, str] = {}
 
     def __iter__(self) -> Iterator[TimelineSearch]:
@@ -81,10 +83,11 @@ class SearchOrder:
             yield from self._space.alternatives()[len(self._space.timings()) :]
 
     def _further_corners(self) -> Iterator[TimelineSearch]:
-        self.corners = [] if self._space is None else further_corners(self._space)
+        if self._space is not None:
+            self.corners, self.between = further_corners(self._space), inner_points(self._space)
         pods = len(control_plane_of(self._machine._wavetank.setup.start.state).objects("Pod"))
         left = CORNERS_SHARE * step_unit(self._machine, self._wanted)
-        for number, assumptions in enumerate(self.corners):
+        for number, assumptions in enumerate((*self.corners, *self.between)):
             if left <= 0 and number >= MIN_CORNERS:
                 return
             if (search := self._new_search(assumptions, only_singles=True)) is not None:

@@ -54,6 +54,8 @@ def _add_singles(
         scope.sampled.append(first.describe_singles())
         scope.is_cut_short = True
         return
+    between = sum(each in played for each in order.between)
+    played = {key: each for key, each in played.items() if key not in order.between}
     done = [key for key, each in played.items() if not each.left[SearchStage.SINGLES]]
     corners = [each for each in (*order.main, *order.corners) if not each.placement]
     conditions = []
@@ -70,6 +72,10 @@ def _add_singles(
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
         scope.sampled.append(f"single disturbances in {others}")
+    if between:
+        scope.sampled.append(
+            f"single disturbances at {format_count(between, 'point')} between the corners"
+        )
     if left := sum(each not in played and each not in order.not_converged for each in corners):
         scope.not_tried.append(f"{format_count(left, 'corner')} of the durations")
     scope.is_cut_short = bool(begun or left)
@@ -96,7 +102,7 @@ def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
     """Yield the lines of ``-v``: what was played under each of the other assumptions."""
     for assumptions, coverage in order.coverage().items():
         if assumptions != LUCKIEST:
-            is_corner = assumptions in order.corners
+            is_corner = assumptions not in order.main
             played = coverage.describe_singles() if is_corner else coverage.describe()
             yield f"{_title(space, assumptions)}: {played}"
 

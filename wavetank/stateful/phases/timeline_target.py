@@ -17,6 +17,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.search.timelines.disturbances import disturbance_rules
@@ -139,6 +140,11 @@ class MachineTimelineTarget(TimelineTarget):
         test = self._machine._wavetank_test
         test.claim_state = test.claim_state or ClaimState(self._machine)
         return test.claim_state.view(self._execution)
+
+    def has_symmetric_claims(self) -> bool:
+        is_idle = self.view_of_claims() == frozenset() and type(self.run.state) is ControlPlane
+        state = self._machine._wavetank_test.claim_state
+        return is_idle and state is not None and state.is_symmetric
 
     def count_skipped(self, actions: int) -> None:
         self._execution.skipped_actions = actions

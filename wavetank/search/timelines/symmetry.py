@@ -1,0 +1,77 @@
+"""Keeps one of each set of symmetric targets, for the last disturbance of a timeline.
+
+Controllers and the scheduler break ties by name, so a crash of one of two equal nodes can differ
+from that of the other if a rollout follows. Targets therefore count as symmetric only in a cluster
+that has converged, and only if their nodes are neighbours in the order of the names.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable
+
+from attrs import astuple
+
+from wavetank.core.variants.convergence import pending_work
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
+
+_HOSTNAME, _ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+
+_ASYMMETRIC_KINDS = ("Job", "CronJob", "HorizontalPodAutoscaler", "PersistentVolume")
+"""These start or remove pods later, or tie them to nodes."""
+
+
+def without_symmetric_targets(plane: ControlPlane, actions: list[Action]) -> list[Action]:
+    """Return the first of each set of actions that differ only in a symmetric node or pod."""
+    pods = plane.objects(Pod)
+    if any(map(plane.objects, _ASYMMETRIC_KINDS)) or not all(map(_is_movable, pods)):
+        return actions
+    if plane.node_operations or pending_work(plane):
+        return actions
+    classes = _node_classes(plane)
+    for pod in pods:
+        classes[key_of(pod)] = _role(pod), classes.get(pod.spec.node_name, pod.spec.node_name)
+    first: dict[Hashable, Action] = {}
+    for action in actions:
+        values = astuple(action, recurse=False)
+        targets = (classes.get(each, each) if isinstance(each, str) else each for each in values)
+        first.setdefault((type(action), *targets), action)
+    return list(first.values())
+
+
+def _is_movable(pod: Pod) -> bool:
+    """Return whether a pod is ready, and its spec prefers no node by a name or a zone."""
+    owner, spec = controller_of(pod), pod.spec
+    is_pinned = owner is None or spec.node_selector.keys() & {_HOSTNAME, _ZONE}
+    has_affinity = spec.affinity is not None and spec.affinity.node_affinity is not None
+    is_free = not is_pinned and (not has_affinity or (owner and owner.kind) == "DaemonSet")
+    return is_free and bool(pod.status.ready) and pod.metadata.deletion_timestamp is None
+
+
+def _role(pod: Pod) -> str:
+    """The pods of a StatefulSet differ by their ordinals."""
+    owner = controller_of(pod)
+    return pod.metadata.uid if owner is None or owner.kind == "StatefulSet" else owner.uid
+
+
+def _node_classes(plane: ControlPlane) -> dict[str, Hashable]:
+    """Return, by node, the first of the adjacent nodes that are equal and run equal pods."""
+    nodes, roles = plane.objects(Node), defaultdict[str, list[str]](list)
+    for pod in plane.objects(Pod):
+        roles[pod.spec.node_name].append(_role(pod))
+    zones = Counter(node.metadata.labels.get(_ZONE) for node in nodes)
+    classes: dict[str, Hashable] = {}
+    previous, first = None, ""
+    for node in sorted(nodes, key=lambda each: each.metadata.name):
+        name, labels = node.metadata.name, dict(node.metadata.labels.items())
+        labels.pop(_HOSTNAME, None)
+        if zones[labels.get(_ZONE)] == 1:
+            labels.pop(_ZONE, None)
+        view = labels, node.spec, node.status.allocatable, node.status.ready, sorted(roles[name])
+        previous, first = view, first if view == previous else name
+        classes[name] = "node", first
+    return classes
