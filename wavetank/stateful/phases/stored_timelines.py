@@ -63,7 +63,7 @@ def draw_case_opening(test: MachineTest, data: Any) -> CaseOpening | None:
     # A case that failed at its first check has stored no header, and before 0.5.0 no key either.
     if is_stored and not count_fixed_choices(data):
         return None
-    if (key := draw_case_key(draw)) not in plans and count_fixed_choices(data) == 1:
+    if (key := draw_case_key(draw)) not in plans and is_stored and count_fixed_choices(data) == 1:
         return CaseOpening(key)
     if key not in plans and is_stored:
         plans[key] = None
