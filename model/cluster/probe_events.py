@@ -22,7 +22,7 @@ from wavetank.model.cluster.events import (
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probes import evaluate_probes, startup_probe
 from wavetank.model.kubelet.starting import container_named
-from wavetank.model.machines.container import AWAITING_STARTUP_PROBE, ContainerRun
+from wavetank.model.machines.container import AWAITING_STARTUP_PROBE, IN_POST_START_HOOK, ContainerRun
 from wavetank.model.machines.machine import Sandbox
 
 
@@ -67,7 +67,10 @@ def _pod_probe_events(
                 yield at, WARNING, "Unhealthy", f"{probe} probe failed"
         elif run.behaviour is not None and (then.stopped_for or then.restarts > run.restarts):
             failed = then.stopped_for or evaluate_probes(container, run, now).failed
-            if failed:
+            if failed == IN_POST_START_HOOK:
+                yield now, WARNING, "FailedPostStartHook", "PostStartHook failed"
+                yield now, NORMAL, "Killing", "FailedPostStartHook"
+            elif failed:
                 noun = "Init container" if run.stage == "sidecar" else "Container"
                 message = f"{noun} {run.name} failed {failed} probe"
                 if run.stage == "main" and pod.spec.restart_policy != "Never":

@@ -81,7 +81,8 @@ def back_off_start(run: ContainerRun) -> Moment | None:
     The sync that kills a container for a failed probe also restarts it, with a status from before
     the kill. So ``doBackOff`` sees only the exit before, until a later sync tries again.
     """
-    is_in_killing_sync = run.is_precise and run.stopped_for and run.state == "ended"
+    has_failed_probe = run.stopped_for not in ("", IN_POST_START_HOOK)
+    is_in_killing_sync = run.is_precise and has_failed_probe and run.state == "ended"
     return run.exited_before if is_in_killing_sync else run.finished_at
 
 

@@ -8,7 +8,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.hooks import PRE_STOP, read_hook
+from wavetank.model.kubelet.hooks import POST_START, PRE_STOP, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import (
     ANY_WORKLOAD,
@@ -64,9 +64,12 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     stopping = Behaviour(
         stops_in=durations.shutdown, accepts_after_sigterm=durations.accepts_after_sigterm
     )
+    has_failing_hook = run.is_precise and any(
+        read_hook(each, POST_START, run.hook_config).fails for each in containers
+    )
     if pod.spec.restart_policy != "Always":
         never_exits = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
-        if never_exits or not (durations.run or durations.shutdown):
+        if never_exits or not (durations.run or durations.shutdown or has_failing_hook):
             return None
         ends_after = durations.run or None if run.stage == "main" else None
         return evolve(stopping, ends_after=ends_after, exit_code=run.ends_with or 0)
@@ -74,7 +77,7 @@ def behaviour_from_durations(machine: Machine, pod: Pod, run: ContainerRun) -> B
     startup = durations.startup if is_timed else 0
     delays = (_has_probe_delay(each, durations.probe_phase) for each in containers)
     waits_for_probes = is_timed and durations.obeys_probe_delays and any(delays)
-    is_instant = not (startup or durations.shutdown or waits_for_probes)
+    is_instant = not (startup or durations.shutdown or waits_for_probes or has_failing_hook)
     if is_instant and _has_equal_pre_stop_hooks(pod):
         return None
     if durations.fits_probes:

@@ -3,7 +3,7 @@
 Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle/handlers.go``, which passes
 an exec hook's arguments to the runtime as they are: without a shell, and without expanding
 ``$(VAR)``. A hook that may wait, but has no certain sleep, takes the time that the container's
-:class:`Behaviour` declares. A hook that fails does not stop its container.
+:class:`Behaviour` declares. ``probes.py`` says when a postStart hook fails.
 """
 
 from __future__ import annotations
@@ -60,11 +60,12 @@ def pre_stop_seconds(container: Container, run: ContainerRun) -> int:
 
 
 def config_for_hooks(container: Container, config_maps: ConfigMapData) -> ConfigMapData:
-    """Return the ConfigMaps if the duration of a hook depends on them, and otherwise none."""
+    """Return the ConfigMaps if what a hook does depends on them, and otherwise none."""
     hooks = (PRE_STOP, POST_START) if config_maps and "lifecycle" in container.rest else ()
     for hook in hooks:
         known, alone = read_hook(container, hook, config_maps), read_hook(container, hook)
-        if (known.seconds, known.may_take_longer) != (alone.seconds, alone.may_take_longer):
+        differs = (known.seconds, known.may_take_longer) != (alone.seconds, alone.may_take_longer)
+        if differs or (hook == POST_START and known.fails != alone.fails):
             return config_maps
     return _NO_CONFIG_MAPS
 

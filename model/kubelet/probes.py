@@ -21,7 +21,7 @@ from math import ceil
 from wavetank.model.api.codec import decode
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
 from wavetank.model.api.pod import Container, Probe
-from wavetank.model.kubelet.hooks import POST_START, hook_seconds
+from wavetank.model.kubelet.hooks import POST_START, hook_seconds, read_hook
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import (
     AWAITING_STARTUP_PROBE,
@@ -40,7 +40,7 @@ class ProbeResult:
     """The current result of a container's probes.
 
     - ``ready``: whether the container is ready to receive traffic.
-    - ``failed``: the failed probe that requires a restart ("startup" or "liveness"), or "".
+    - ``failed``: what requires a restart ("startup", "liveness" or "postStart"), or "".
     - ``next_change``: when the result next changes, or None if it never does.
     - ``starting``: as in :class:`ContainerRun`.
     """
@@ -56,6 +56,8 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
     began, timers = post_start_end(container, run), run.probe_timers
     if now < began:
         return ProbeResult(False, "", began, IN_POST_START_HOOK)
+    if why_post_start_fails(container, run):
+        return ProbeResult(False, POST_START, None, IN_POST_START_HOOK)
     started_up, startup = began, startup_probe(container)
     if startup is not None:
         when, succeeded = next(
@@ -90,9 +92,31 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
 
 
 def post_start_end(container: Container, run: ContainerRun) -> Moment:
-    """Return when a container's postStart hook ends, or its start if it has none."""
+    """Return when a container's postStart hook ends, or its start if it has none.
+
+    A hook that fails takes at least a second.
+    """
     seconds = hook_seconds(container, POST_START, run.behaviour, run.hook_config)
-    return (run.started_at or 0) + seconds
+    return (run.started_at or 0) + (seconds or int(bool(why_post_start_fails(container, run))))
+
+
+def why_post_start_fails(container: Container, run: ContainerRun) -> str:
+    """Return why the kubelet kills a container after its postStart hook, or "" if it does not.
+
+    Models ``startContainer`` (kuberuntime_container.go). An HTTP hook is sent once, as soon as the
+    container has started. A port that the container does not name may be another container's.
+    """
+    handler = (container.rest.get("lifecycle") or {}).get(POST_START)
+    if not handler or not run.is_precise or run.behaviour is None:
+        return ""
+    request, seconds = handler.get("httpGet"), run.behaviour.opens_after
+    if request and seconds and not request.get("host"):
+        probes = (container.readiness_probe, container.liveness_probe, startup_probe(container))
+        own = [probe_port(each, container) for each in probes if each]
+        own += [*run.behaviour.ports, *(each.container_port for each in container.ports)]
+        if (port := resolve_probe_port(request, container)) in own:
+            return f"it sends a request to port {port} at once, which takes {seconds} s to open"
+    return "its command fails" if read_hook(container, POST_START, run.hook_config).fails else ""
 
 
 def startup_probe(container: Container) -> Probe | None:
@@ -102,8 +126,8 @@ def startup_probe(container: Container) -> Probe | None:
 
 
 def probe_named(container: Container, name: str) -> Probe | None:
-    """Return the container's startup or liveness probe, according to ``name``."""
-    return startup_probe(container) if name == STARTUP else container.liveness_probe
+    """Return the container's startup or liveness probe, or None for any other ``name``."""
+    return {STARTUP: startup_probe(container), LIVENESS: container.liveness_probe}.get(name)
 
 
 def probe_transitions(

@@ -36,13 +36,9 @@ from wavetank.model.kubelet.durations import (
     creation_seconds,
     durations_of_pod,
 )
-from wavetank.model.kubelet.hooks import (
-    POST_START,
-    config_for_hooks,
-    hook_seconds,
-    pre_stop_seconds,
-)
+from wavetank.model.kubelet.hooks import config_for_hooks, pre_stop_seconds
 from wavetank.model.kubelet.probe_timers import probe_timers
+from wavetank.model.kubelet.probes import post_start_end
 from wavetank.model.kubelet.references import (
     ResolvedReferences,
     ResourceVersions,
@@ -272,7 +268,7 @@ def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int)
     if behaviour is None and machine.durations:
         behaviour = behaviour_from_durations(machine, pod, mark_started(run, pod, now))
     starting = AWAITING_STARTUP_PROBE if "startupProbe" in container.rest else ""
-    if behaviour is not None and hook_seconds(container, POST_START, behaviour, run.hook_config):
+    if behaviour and post_start_end(container, evolve(run, behaviour=behaviour, started_at=0)):
         starting = IN_POST_START_HOOK
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)

@@ -47,14 +47,14 @@ class ContainerRun:
     - ``ends_at``: when it will exit; None if the drivers choose.
     - ``ends_for``, ``ended_for``: the reason for the coming and the last exit, such as OOMKilled,
       or "" if only the code is known.
-    - ``stopped_for``: the failed probe for which the kubelet is stopping it, or "".
+    - ``stopped_for``: the failed probe or hook for which the kubelet is stopping it, or "".
     - ``held_up_by``: the reason why it is not started, as shown in its status.
     - ``given``: the revisions of the objects that its environment comes from, by kind and key.
     - ``starting``: why a running container does not count as started yet:
       :data:`IN_POST_START_HOOK`, :data:`AWAITING_STARTUP_PROBE`, or "" for neither.
     - ``answered_in``: (until, seconds) for each earlier value of ``behaviour.answers_in``.
     - ``signalled_at``: when this run gets SIGTERM; None until the kubelet begins to stop it.
-    - ``hook_config``: the data of its ConfigMaps at its start, if a hook's duration depends on it.
+    - ``hook_config``: the data of its ConfigMaps at its start, if what a hook does depends on it.
     - ``starts_at``: when the runtime will have created and started it; None if it is not doing so.
 
     The last fields are set only under ``KubeConfig.precise_kubelet``, as ``is_precise`` records.

@@ -48,11 +48,13 @@ class CommandTime:
     - ``seconds``: how long it sleeps, rounded down.
     - ``unread``: the programs, variables and constructs whose effect is not known.
     - ``only_sleeps``: whether it runs no other program.
+    - ``fails``: whether all of it was read, and its exit status is not 0.
     """
 
     seconds: int = 0
     unread: tuple[str, ...] = ()
     only_sleeps: bool = True
+    fails: bool = False
 
     @property
     def may_take_longer(self) -> bool:
@@ -66,18 +68,19 @@ def command_time(arguments: tuple[str, ...], environment: FrozenMap[str, str]) -
 
     An environment with the name ``UNKNOWN`` may have further variables.
     """
-    trial, times = _Trial(), list[tuple[int, bool]]()
+    trial, times, status = _Trial(), list[tuple[int, bool]](), 0
     while len(times) < 2 ** min(len(trial.guesses), _MAX_GUESSES):
         trial = evolve(trial, outcomes=len(times), now=0, commands=0)
+        shell = _Shell(trial, dict(environment), {*environment})
         try:
-            _Shell(trial, dict(environment), {*environment}).run_program(arguments, _Context(0))
+            status = shell.run_program(arguments, _Context(0))
             times.append((trial.now, False))
         except (_TooLong, RecursionError):
             times.append((trial.now, True))
     milliseconds, was_cut_off = min(times)
     unread = (*trial.unread, *["a long loop"] * was_cut_off)
     seconds = min(milliseconds // 1000, FOREVER_SECONDS)
-    return CommandTime(seconds, unread, trial.only_sleeps and not unread)
+    return CommandTime(seconds, unread, trial.only_sleeps and not unread, status > 0 and not unread)
 
 
 def _parse_milliseconds(text: str) -> int | None:

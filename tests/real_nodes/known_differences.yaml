@@ -4,19 +4,6 @@
 
 # -- The model lacks something
 
-- kubernetes: >-
-    Kills a container whose postStart hook fails, here a request to a port that is not open yet
-    (startContainer in pkg/kubelet/kuberuntime/kuberuntime_container.go).
-  model: Assumes that the request succeeds, and a pass says so.
-  always:
-    poststart-fails:
-    - "new pod: web exits only on real nodes"
-    - "new pod: web starts only on real nodes"
-    - "new pod: restart counted only on real nodes"
-    - "new pod: ready only in the model"
-    - "new pod: endpoint in use only in the model"
-    - requests fail for longer on real nodes
-
 - kubernetes: Restarts a container on a partitioned node, because statuses are written separately.
   model: Waits until the pod's status is written, and so until the partition heals.
   always:
@@ -79,7 +66,13 @@
   racy:
     crash-loop: ["new pod: web starts later on real nodes"]
     liveness-too-fast: ["new pod: web starts later on real nodes"]
+    poststart-fails: ["new pod: web starts later on real nodes"]
     sidecar-exits: ["new pod: logs starts later on real nodes"]
+
+- kubernetes: Kills a container after a failed postStart hook at once, and may report its start later.
+  model: Takes a second for a hook that fails.
+  racy:
+    poststart-fails: ["new pod: web exits precedes restart counted on real nodes"]
 
 - kubernetes: >-
     Sometimes skips a backoff after a failed probe, probably because the exited container from which

@@ -18,7 +18,6 @@ pytestmark = pytest.mark.slow
 
 PASSES_DESPITE_REAL_FAILURES = {
     "kubelet-single": "Kubernetes 1.35 keeps pods Ready through a restart of the kubelet",
-    "poststart-fails": "the model assumes that a postStart hook succeeds",
 }
 """known_differences.yaml has the sources."""
 

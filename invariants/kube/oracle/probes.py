@@ -116,14 +116,19 @@ def _opens_port(fields: Mapping[str, Any], container: Container, run: ContainerR
     """Return whether the container listens on the probe's port; None if its name is unknown."""
     behaviour = run.behaviour
     assert behaviour is not None
+    if (port := _port_of(fields, container)) == 0:
+        return None
+    return port is None or not behaviour.ports or port in behaviour.ports
+
+
+def _port_of(fields: Mapping[str, Any], container: Container) -> int | None:
+    """Return the port of a probe or a hook; 0 if its name is unknown, and None if it has none."""
     handler = fields.get("tcpSocket") or fields.get("httpGet") or fields.get("grpc") or {}
-    port = handler.get("port")
+    port: int | str | None = handler.get("port")
     if isinstance(port, str):
         named_ports = {each.name: each.container_port for each in container.ports}
-        port = named_ports.get(port, int(port) if port.isdecimal() else None)
-        if port is None:
-            return None
-    return port is None or not behaviour.ports or port in behaviour.ports
+        return named_ports.get(port, int(port) if port.isdecimal() else 0)
+    return port
 
 
 def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
@@ -148,10 +153,27 @@ def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
             return time.seconds or declared * time.may_take_longer
 
 
+def fails_post_start(container: Container, run: ContainerRun) -> bool:
+    """Return whether its postStart command fails, or its request finds its own port closed."""
+    handler = (container.rest.get("lifecycle") or {}).get("postStart") if container.rest else None
+    if not (handler and run.is_precise and run.behaviour):
+        return False
+    if command := tuple((handler.get("exec") or {}).get("command") or ()):
+        return command_time(command, container_environment(container, run.hook_config)).fails
+    if not (request := handler.get("httpGet")) or request.get("host"):
+        return False
+    probes = (each.rest for each in (container.readiness_probe, container.liveness_probe) if each)
+    own = {_port_of(each, container) for each in (*probes, container.rest.get("startupProbe") or {})}
+    own |= {*run.behaviour.ports, *(each.container_port for each in container.ports)}
+    return run.behaviour.opens_after > 0 and _port_of(handler, container) in own - {None}
+
+
 def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
     """Return the probe results of a container run that nothing else stops."""
     probes = probes_of(container, run)
     started = (run.started_at or 0) + hook_duration(container, "postStart", run)
+    if fails_post_start(container, run):
+        return ProbeTimeline((), (max(started, (run.started_at or 0) + 1), "postStart"))
     hook_end, timers = started, run.probe_timers
     if STARTUP in probes:
         base = timers.get(STARTUP, hook_end)

@@ -62,13 +62,16 @@ def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun) -> int:
 
 def _exit_seen_by_back_off(run: ContainerRun) -> int | None:
     """Return the latest exit, or the one before if a failed probe has only just ended the run."""
-    is_just_killed = run.state == "running" or (run.state == "ended" and run.stopped_for)
+    has_failed_probe = run.stopped_for not in ("", "postStart")
+    is_just_killed = run.state == "running" or (run.state == "ended" and has_failed_probe)
     return run.exited_before if run.is_precise and is_just_killed else run.finished_at
 
 
 def _is_probe_kill(previous: ContainerRun, run: ContainerRun) -> bool:
     """Return whether a failed probe ended the previous run, perhaps in the step of the restart."""
-    return run.is_precise and (bool(previous.stopped_for) or previous.state == "running")
+    is_by_hook = "postStart" in (previous.stopped_for, previous.starting)
+    is_killed = bool(previous.stopped_for) or previous.state == "running"
+    return run.is_precise and is_killed and not is_by_hook
 
 
 @ghost("kube", start=_initial_back_offs, when=machines)

@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.oracle.containers import has_started, started_containers
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of
-from wavetank.invariants.kube.oracle.probes import hook_duration, simulate_probes
+from wavetank.invariants.kube.oracle.probes import fails_post_start, hook_duration, simulate_probes
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.reference.kubelet.admission import cached_pod
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
@@ -190,6 +190,7 @@ def container_started_unless_startup_probe_or_hook(
         if container is None:
             continue
         in_hook = run.behaviour is not None and hook_duration(container, "postStart", run) > 0
+        in_hook = in_hook or fails_post_start(container, run)
         started = not in_hook and "startupProbe" not in container.rest
         ready = started and container.readiness_probe is None and run.stage != "init"
         ready = ready and container.image not in after.config.bad_images

@@ -23,6 +23,7 @@ from wavetank.model.kubelet.probes import (
     probe_named,
     probe_succeeds,
     startup_probe,
+    why_post_start_fails,
 )
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import IN_POST_START_HOOK, ContainerRun
@@ -247,6 +248,10 @@ class _ContainerExplainer:
         return f"; {', '.join(notes)}" if notes else ""
 
     def _failed_probe(self, name: str, killed: ContainerRun) -> Cause:
+        if name == IN_POST_START_HOOK:
+            why = why_post_start_fails(self._container, killed)
+            text = f"was killed because its postStart hook failed: {why}{self._restarts()}"
+            return self._cause(CauseKind.EXITED, text, "lifecycle.postStart")
         probe = probe_named(self._container, name) or Probe()
         why = self._why_probe_fails(probe, killed)
         text = f"was killed by its {name} probe: {why}{self._restarts()}"
