@@ -112,6 +112,13 @@ class AssumptionSpace:
         observed = observed_startup_seconds(cluster.running) if cluster.running else {}
         longest = {"/".join(workload): most for workload, (_, most) in observed.items()}
         self.ranges = duration_ranges(cluster, durations, longest, is_plain=is_plain)
+        self._has_precise_kubelet = True
+
+    def use_old_timing(self) -> None:
+        """Leave out the precise kubelet, and a load balancer's delay unless it is declared."""
+        self._has_precise_kubelet = False
+        if (delay := self.ranges.load_balancer) and not delay.is_declared:
+            self.ranges = evolve(self.ranges, load_balancer=None)
 
     def of_slice(
         self, placed: Any, unplaced: Any, workloads: Collection[str], warm_up: int
@@ -206,7 +213,7 @@ class AssumptionSpace:
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
         cluster = cluster_config(config)
         assert cluster is not None
-        if fields or cluster.scripts_containers:
+        if self._has_precise_kubelet and (fields or cluster.scripts_containers):
             fields["precise_kubelet"] = True
         if assumptions.closes_ports:
             closing = {

@@ -122,15 +122,16 @@ class MachineSetup:
     unmodelled: frozenset[Unmodelled] = frozenset()
 
 
-def load_machine_setup(machine: Any, *, default_cluster: bool = True) -> MachineSetup:
+def load_machine_setup(machine: Any, *, for_old_trace: bool = False) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line.
 
-    ``default_cluster`` is false only to replay a trace that was saved without that field.
+    ``for_old_trace`` leaves out what trace format 8 added: the default cluster, the precise kubelet
+    and the default delay of load balancers.
     """
     if definitions_of(machine).kind is MachineKind.ANY_MODEL:
         return setup_from_run(Run(machine.tested_model, machine.model_config, machine.checker))
     try:
-        return _build_machine_setup(machine, default_cluster)
+        return _build_machine_setup(machine, for_old_trace)
     except BadInput as error:
         raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
@@ -142,7 +143,7 @@ def _class_location_prefix(machine: type[Any]) -> str:
         return ""
 
 
-def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
+def _build_machine_setup(machine: Any, for_old_trace: bool) -> MachineSetup:
     load_extensions()
     own = definitions_of(machine)
     has_checks = bool(own.invariants) or own.has_assertions or is_plain_test(machine)
@@ -179,7 +180,7 @@ def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
         config = with_cluster_config(config, quorums=resolve_quorums(cluster, quorums))
     # A defect and a generated cluster come with the components that they are about.
     is_prepared = defect is not None and config is defect.config
-    if default_cluster and cluster and not is_prepared and not generates_clusters(machine):
+    if cluster and not (for_old_trace or is_prepared or generates_clusters(machine)):
         config = with_cluster_config(config, **default_cluster_fields(cluster))
         notes += tuple(describe_assumed_storage(cluster_config(config) or cluster))
     restrictions = Restrictions(
@@ -189,6 +190,8 @@ def _build_machine_setup(machine: Any, default_cluster: bool) -> MachineSetup:
         getattr(machine, "max_user_operations", None),
     )
     space = _assumption_space(machine, model, config, restrictions)
+    if space and for_old_trace:
+        space.use_old_timing()
     try:
         config = space.config_under(LUCKIEST) if space else restrictions.apply(model, config)
     except NotConverged as error:

@@ -85,9 +85,9 @@ class MachineTest:
     - ``set_aside``: while all failing subjects are listed, those found so far, by invariant.
     """
 
-    def __init__(self, machine: type[ModelMachine[Any]], *, default_cluster: bool = True) -> None:
+    def __init__(self, machine: type[ModelMachine[Any]], *, for_old_trace: bool = False) -> None:
         self.machine, self.source = machine, CaseSource.WITHOUT_RUNNER
-        self._default_cluster = default_cluster
+        self._for_old_trace = for_old_trace
         self.timelines: TimelineOutcome | None = None
         self.failed_timeline: TimelineOutcome | None = None
         self.last_failure: CaseFailure | None = None
@@ -122,9 +122,7 @@ class MachineTest:
     def _given_setup(self) -> MachineSetup:
         if self._setup is None:
             try:
-                self._setup = load_machine_setup(
-                    self.machine, default_cluster=self._default_cluster
-                )
+                self._setup = load_machine_setup(self.machine, for_old_trace=self._for_old_trace)
             except BadInput as error:
                 self._setup = str(error)
         if isinstance(self._setup, str):
@@ -217,11 +215,11 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
 
 
 def cluster_of_trace(machine: type[ModelMachine[Any]], trace: Trace) -> AbstractContextManager[Any]:
-    """Make the instances that the block constructs a default cluster only if the trace's is one."""
+    """Make the block's instances follow the rules before format 8, if the trace does."""
     cluster = cluster_config(trace.config)
-    if cluster is None or cluster.default_cluster:
+    if cluster is None or cluster.default_cluster or cluster.precise_kubelet:
         return nullcontext()
-    return running(MachineTest(machine, default_cluster=False))
+    return running(MachineTest(machine, for_old_trace=True))
 
 
 def current_test(machine: type[ModelMachine[Any]]) -> MachineTest:
