@@ -1,12 +1,10 @@
 """Traces of machines with their own rules, saved by earlier releases, open and replay."""
 
 import json
-import runpy
 
 import pytest
 
 from tests.compat.fixtures import FIFTH, FOURTH, THIRD, label
-from wavetank.core.traces.trace_file import read_trace
 
 
 @pytest.mark.slow
@@ -29,9 +27,9 @@ def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, co
 
 
 @pytest.mark.slow
-def test_an_old_trace_replays_on_its_machine_with_its_own_configuration():
+def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank):
     """A precise kubelet would change its course, and drop its saved margins and fixes."""
     folder = FIFTH / "example_database"
-    machine = runpy.run_path(str(folder / "stored_machines.py"))["SlowStart"]
-    trace = read_trace(folder / "traces" / "kube-replaced-6e8dc885.json")
-    assert machine.replay_trace(trace).explanation == trace.explanation
+    trace = folder / "traces" / "kube-replaced-6e8dc885.json"
+    done = wavetank("replay", str(trace), "--json", "--with", f"{folder}/stored_machines.py")
+    assert json.loads(done.stdout)["explanation"] == json.loads(trace.read_text())["explanation"]
