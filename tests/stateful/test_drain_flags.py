@@ -3,6 +3,10 @@
 import pytest
 
 from tests.stateful.traffic_apps import app, manifest, write
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.model.assembled.kube import KUBE
+from wavetank.model.cluster.users import DrainOnce
+from wavetank.stateful import operations_finish
 
 
 def pinned(**pod):
@@ -34,6 +38,7 @@ UNMANAGED = [
 ]
 
 
+@pytest.mark.filterwarnings("ignore:.*kubectl cannot delete")
 @pytest.mark.parametrize(
     ("documents", "flags", "is_drained"),
     [
@@ -70,3 +75,29 @@ def test_an_error_ends_the_eviction_of_that_pod(tank_simulation, tmp_path):
     assert cluster.kubectl.drain("n1")
     cluster.run_for(10)
     assert not pods_on_n1(cluster)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("documents", "flags", "obstacle"),
+    [
+        ([pinned(), budget("one"), budget("two")], {}, "more than one PodDisruptionBudget"),
+        (UNMANAGED, {"force": False}, "cannot delete default/debug without --force"),
+    ],
+)
+def test_a_drain_that_gives_up_has_not_finished(
+    tank_simulation, tmp_path, documents, flags, obstacle
+):
+    cluster = tank_simulation(write(tmp_path, documents), fix_seconds=0)
+    cluster.claim(operations_finish(within=30))
+    cluster.kubectl.drain("n1", **flags)
+    cluster.run_for(10)
+    cluster.kubectl.uncordon("n1")
+    cluster.run_for(40)
+    cluster.kubectl.drain("n1", **flags)
+    with pytest.raises(AssertionError, match=obstacle):
+        cluster.run_for(40)
+
+
+def test_a_drain_with_flags_is_a_disturbance():
+    assert is_disturbance(KUBE, DrainOnce("n1", ()))

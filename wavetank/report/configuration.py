@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 
 from wavetank.core.traces.trace import Trace
-from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
+from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config, fault_limits
 from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import CONTAINER_CRASHES, LOSE_READINESS
@@ -46,9 +46,9 @@ def format_configuration(trace: Trace) -> list[str]:
     faults = ", ".join(f"{name}={count}" for name, count in counts.items())
     limits = [f"faults {faults or 'none'}"]
     if cluster is not None and cluster.user_operations is not None:
-        names = [
-            name for name, action in USER_OPERATIONS.items() if action in cluster.user_operations
-        ]
+        names = dict.fromkeys(
+            name for action, name in OPERATION_NAMES.items() if action in cluster.user_operations
+        )
         limits.append(f"user operations {', '.join(names) or 'none'}")
     lines = (f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}")
     return [row for line in lines for row in wrap(line, _LINE_WIDTH, subsequent_indent="    ")]

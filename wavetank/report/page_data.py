@@ -21,7 +21,7 @@ from wavetank.core.traces.drift import DriftDetector
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code
-from wavetank.core.variants.restrictions import USER_OPERATIONS
+from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.invariants.plurals import format_count
 from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
 from wavetank.report.relevance import EvidenceMatcher, order_lanes
@@ -416,7 +416,7 @@ class StepEncoder:
 
 def _operation_label(action: str) -> str:
     """Return the name that ``--user-operations`` uses for a kind of action."""
-    return next((name for name, kind in USER_OPERATIONS.items() if kind == action), action)
+    return OPERATION_NAMES.get(action, action)
 
 
 def _encode_small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:

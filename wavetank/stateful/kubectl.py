@@ -67,10 +67,7 @@ from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
 from wavetank.stateful.claim_protection import protect_claim_in_use
-from wavetank.stateful.execution.budgets import (
-    allow_extra_operation,
-    with_parts_for_edits,
-)
+from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.faults import note_disturbed_node
 from wavetank.stateful.kubectl_apply import AppliedManifest, grant_apply, load_applied_manifests
 from wavetank.stateful.node_operations import (
@@ -81,9 +78,9 @@ from wavetank.stateful.node_operations import (
     checked_quantity,
     checked_timeout,
     label_changes,
-    may_fail_to_evict,
     wait_for_operations,
 )
+from wavetank.stateful.options.operation_claims import may_fail_to_evict
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
 from wavetank.stateful.support.user_source import is_result_used
 

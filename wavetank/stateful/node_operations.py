@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -19,7 +19,6 @@ from wavetank.manifests.inventory.nodes import PODS_PER_NODE
 from wavetank.model.api.label_validation import validate_labels
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.node_copies import ZONE_LABELS
@@ -27,7 +26,7 @@ from wavetank.model.cluster.node_operation import NodeOperation
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.options.operation_claims import budgets_of, describe_blockers, pods_to_drain
+from wavetank.stateful.options.operation_claims import describe_blockers, pods_to_drain
 
 MAX_STALL_SECONDS = 1800
 """Seconds without progress after which an operation that has no timeout counts as blocked.
@@ -166,9 +165,3 @@ def _describe_outcome(
         return NodeOperationResult(reason, (), joined)
     reason = f"the drain of node {first.node} is blocked: {describe_blockers(plane, pods)}"
     return NodeOperationResult(reason, tuple(map(key_of, pods)), joined)
-
-
-def may_fail_to_evict(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
-    """Return whether an eviction can get an error that ends it: from two budgets, or a webhook."""
-    has_webhook = bool(plane.stored_objects("ValidatingWebhookConfiguration"))
-    return has_webhook or any(len(budgets_of(plane, each)) > 1 for each in pods)

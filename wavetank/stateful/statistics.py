@@ -16,7 +16,7 @@ from wavetank.core.proofs.refinement import (
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
-from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config
+from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
@@ -57,8 +57,6 @@ _MODEL_NOT_CHECKED = (
     "the built-in invariants of wavetank's model were not checked; "
     "set check_model = True or pass --tank-check-model"
 )
-
-_OPERATION_NAMES = {action: name for name, action in USER_OPERATIONS.items()}
 
 
 class NothingTested(BadInput, AssertionError):
@@ -438,8 +436,8 @@ def _count_coverage(
     for row in run.model.rules:
         if row.action in kinds and row.fault:
             totals.faults[fault_rule_label(row.name, row.fault)] += kinds[row.action]
-        elif row.action in kinds and has_users and row.name in _OPERATION_NAMES:
-            totals.operations[_OPERATION_NAMES[row.name]] += kinds[row.action]
+        elif row.action in kinds and has_users and row.name in OPERATION_NAMES:
+            totals.operations[OPERATION_NAMES[row.name]] += kinds[row.action]
 
 
 @contextmanager

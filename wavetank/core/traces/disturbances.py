@@ -5,18 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.core.variants.restrictions import USER_OPERATIONS
+from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.model.interface import Action, Model
 
 NO_STEP_POSSIBLE_MESSAGE = "it tests nothing, because none of its steps can be taken now"
-
-_USER_OPERATION_ACTIONS = frozenset(USER_OPERATIONS.values())
 
 
 def is_disturbance(model: Model[Any], action: Action) -> bool:
     """Return whether an action is a fault or a user operation."""
     rule = model.rule_of(action)
-    return (rule is not None and bool(rule.fault)) or type(action).kind() in _USER_OPERATION_ACTIONS
+    return (rule is not None and bool(rule.fault)) or type(action).kind() in OPERATION_NAMES
 
 
 def why_nothing_is_tested(

@@ -56,6 +56,11 @@ MAINTENANCE_OPERATIONS = {
 USER_OPERATIONS = COMMON_OPERATIONS | RARE_OPERATIONS | MAINTENANCE_OPERATIONS
 """The action name of each user operation. All but the common ones happen only if they are named."""
 
+OPERATION_NAMES = {action: name for name, action in USER_OPERATIONS.items()} | {
+    "drain_once": "drain"
+}
+"""The operation of each action of a user, including one that only a test's own code takes."""
+
 MAX_COUNT = 1000
 """Largest limit on a fault or on user operations."""
 

@@ -17,7 +17,7 @@ from attrs import evolve, frozen
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.record import build_trace
 from wavetank.core.variants.convergence import pending_work
-from wavetank.core.variants.restrictions import USER_OPERATIONS, fault_label
+from wavetank.core.variants.restrictions import OPERATION_NAMES, fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.process_actions import CatchUp
@@ -57,8 +57,6 @@ MAX_SMALL_STEPS = 60
 
 MAX_SHRINK_RUNS, MAX_WARM_UP_ROUNDS = 6, 30
 
-_OPERATION_NAME_BY_ACTION = {action: name for name, action in USER_OPERATIONS.items()}
-
 DisturbancePlan = Callable[[MachineTimelineTarget], Iterable[Disturbance]]
 
 
@@ -89,7 +87,7 @@ def run_machine(
 
 
 def _fault_or_operation_label(row: Row[Any]) -> str:
-    return fault_label(row.fault) if row.fault else _OPERATION_NAME_BY_ACTION[row.name]
+    return fault_label(row.fault) if row.fault else OPERATION_NAMES[row.name]
 
 
 class _RealMachineTest:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from hypothesis.errors import InvalidDefinition
@@ -14,8 +14,8 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.kubectl import WORKLOAD_KINDS, is_drainable
-from wavetank.model.cluster.users import is_draining
+from wavetank.model.cluster.kubectl import WORKLOAD_KINDS, is_drainable, pods_refused_by_drain
+from wavetank.model.cluster.users import Drain, DrainOnce, Uncordon, is_draining, is_operation_named
 from wavetank.stateful.options.claims import Claim
 from wavetank.stateful.options.own_invariants import deadline_key, within_seconds
 from wavetank.stateful.support.pass_warnings import is_plain_test
@@ -93,6 +93,8 @@ def unfinished_operations(machine: Any, plane: ControlPlane) -> list[Unfinished]
     )
     excused_images = plane.config.bad_images if is_search else ()
     found = [*_node_operations(plane), *_rollouts(start, plane, excused_images)]
+    if is_operation_named(plane, DrainOnce):
+        found += _failed_drains(plane, machine._wavetank.run.actions)
     if found and is_search and _schedulable_nodes(start) - _schedulable_nodes(plane) > 1:
         return found if all(pod.spec.node_name for pod in plane.objects(Pod)) else []
     return found
@@ -113,6 +115,19 @@ def _node_operations(plane: ControlPlane) -> Iterator[Unfinished]:
             yield Unfinished(f"the drain of node {name}", describe_blockers(plane, pods), pods)
         elif name in waiting and waiting[name] not in waiting:
             yield Unfinished(f"the removal of node {name}", "it waits for a node to become Ready")
+
+
+def _failed_drains(plane: ControlPlane, actions: Iterable[Any]) -> Iterator[Unfinished]:
+    """Yield the drains that kubectl has given up, until their node is uncordoned or drained."""
+    latest = {each.node: each for each in actions if isinstance(each, Drain | Uncordon)}
+    for name, action in latest.items():
+        if not isinstance(action, DrainOnce) or is_draining(plane, name):
+            continue
+        title, pods = f"the drain of node {name}", pods_to_drain(plane, name)
+        if refused := pods_refused_by_drain(pods, action.flags):
+            yield Unfinished(title, f"kubectl cannot delete {', '.join(refused)}", pods)
+        elif pods and may_fail_to_evict(plane, pods):
+            yield Unfinished(title, describe_blockers(plane, pods), pods)
 
 
 def _rollouts(start: ControlPlane, plane: ControlPlane, excused: Any) -> Iterator[Unfinished]:
@@ -159,6 +174,12 @@ def budgets_of(plane: ControlPlane, pod: Pod) -> list[Any]:
     """Return the PodDisruptionBudgets that select a pod."""
     budgets = plane.objects("PodDisruptionBudget", pod.metadata.namespace)
     return [each for each in budgets if matches(each.spec.selector, pod.metadata.labels)]
+
+
+def may_fail_to_evict(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
+    """Return whether an eviction can get an error that ends it: from two budgets, or a webhook."""
+    has_webhook = bool(plane.stored_objects("ValidatingWebhookConfiguration"))
+    return has_webhook or any(len(budgets_of(plane, each)) > 1 for each in pods)
 
 
 def _why_not_evicted(plane: ControlPlane, pod: Pod) -> str:
