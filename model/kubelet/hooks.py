@@ -60,14 +60,22 @@ def pre_stop_seconds(container: Container, run: ContainerRun) -> int:
 
 
 def config_for_hooks(container: Container, config_maps: ConfigMapData) -> ConfigMapData:
-    """Return the ConfigMaps if what a hook does depends on them, and otherwise none."""
+    """Return the container's ConfigMaps if what a hook does depends on them, and otherwise none."""
     hooks = (PRE_STOP, POST_START) if config_maps and "lifecycle" in container.rest else ()
     for hook in hooks:
         known, alone = read_hook(container, hook, config_maps), read_hook(container, hook)
         differs = (known.seconds, known.may_take_longer) != (alone.seconds, alone.may_take_longer)
         if differs or (hook == POST_START and known.fails != alone.fails):
-            return config_maps
+            return FrozenMap({k: v for k, v in config_maps.items() if _uses(container, k)})
     return _NO_CONFIG_MAPS
+
+
+def _uses(container: Container, name: str) -> bool:
+    """Return whether the container takes variables from this ConfigMap."""
+    sources = (each.get("configMapRef") for each in container.rest.get("envFrom") or ())
+    values = (each.get("valueFrom") or {} for each in container.rest.get("env") or ())
+    references = (*sources, *(each.get("configMapKeyRef") for each in values))
+    return any(each and each.get("name") == name for each in references)
 
 
 def sleep_seconds(command: str) -> int:

@@ -143,3 +143,18 @@ def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_fo
     findings = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
     advice = "a preStop sleep of 35 seconds, and set terminationGracePeriodSeconds: 60"
     assert [advice in each.suggestion for each in findings] == [True] * is_found
+
+
+@pytest.mark.slow
+def test_the_trace_has_only_the_config_maps_that_a_hook_may_read(tmp_path):
+    hook = 'lifecycle: {preStop: {exec: {command: [sh, -c, "sleep $DELAY"]}}}'
+    fields = f"{hook}\n          envFrom: [{{configMapRef: {{name: c}}}}]\n          image:"
+    data = '{apiVersion: v1, kind: ConfigMap, metadata: {name: NAME}, data: {DELAY: "1"}}'
+    maps = "\n---\n".join(data.replace("NAME", each) for each in ("c", "other"))
+    (path := tmp_path / "shop.yaml").write_text(
+        SERVED.format(name="web").replace("image:", fields) + maps
+    )
+    manifests = read_manifests([str(path)])
+    (finding,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    objects = finding.shown.config.objects
+    assert [each.metadata.name for each in objects if each.kind == "ConfigMap"] == ["c"]

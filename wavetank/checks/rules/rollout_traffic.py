@@ -48,6 +48,7 @@ from wavetank.manifests.inventory.workloads import (
     with_capped_replicas,
 )
 from wavetank.model.api.json_mapping import freeze
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, Probe
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.clock import PassTime
@@ -170,11 +171,14 @@ def _hook_times(
 
 
 def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
-    """Return the ConfigMaps of the workload's namespace if its hooks depend on any."""
+    """Return the ConfigMaps that the workload's hooks may read. Its trace contains no others."""
     config_maps = config_maps_of(manifests, workload.namespace)
-    if not any(config_for_hooks(each, config_maps) for each in workload.spec.containers):
-        return []
-    return [c for c in manifests.of_kind("ConfigMap") if c.metadata.namespace == workload.namespace]
+    keys = {
+        f"{workload.namespace}/{name}"
+        for each in workload.spec.containers
+        for name in config_for_hooks(each, config_maps)
+    }
+    return [each for each in manifests.of_kind("ConfigMap") if key_of(each) in keys]
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
