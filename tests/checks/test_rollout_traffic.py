@@ -158,3 +158,12 @@ def test_the_trace_has_only_the_config_maps_that_a_hook_may_read(tmp_path):
     (finding,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
     objects = finding.shown.config.objects
     assert [each.metadata.name for each in objects if each.kind == "ConfigMap"] == ["c"]
+
+
+@pytest.mark.slow
+def test_the_assumed_start_up_does_not_fail_a_post_start_request(tmp_path):
+    fields = "lifecycle: {postStart: {httpGet: {port: 8080}}}\n          image:"
+    (path := tmp_path / "shop.yaml").write_text(SERVED.format(name="web").replace("image:", fields))
+    manifests = read_manifests([str(path)])
+    (finding,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    assert "add a preStop sleep" in finding.suggestion

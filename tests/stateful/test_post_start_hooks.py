@@ -5,6 +5,8 @@ from hypothesis import Phase
 from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import run_test
+from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
 from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow
@@ -92,3 +94,13 @@ def test_a_machine_names_the_hook_as_the_cause(tmp_path):
 
     with pytest.raises(AssertionError, match="its postStart hook failed: its command fails"):
         run_test(Release, phases=[Phase.generate])
+
+
+def test_a_cluster_with_a_failing_command_does_not_start_converged(tank_simulation, tmp_path):
+    with pytest.raises(BadInput, match="its postStart hook failed"):
+        tank_simulation(manifest(tmp_path, script("exit 1")))
+
+
+def test_check_reports_a_failing_command(tmp_path, capsys):
+    assert main(["check", manifest(tmp_path, script("exit 1")), "--no-save"]) == 1
+    assert "postStart hook of container web" in capsys.readouterr().out

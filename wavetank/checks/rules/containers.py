@@ -45,8 +45,9 @@ from wavetank.model.kubelet.container_validation import (
     violates_run_as_non_root,
 )
 from wavetank.model.kubelet.durations import MAX_CREATION_SECONDS, SLOWEST_START
-from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.kubelet.probes import startup_probe, why_post_start_fails
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.container_timeline import (
     OOM_KILLED,
     SIGKILL_EXIT_CODE,
@@ -90,12 +91,40 @@ def check_container_behaviour(manifests: Manifests) -> Iterator[ManifestFinding]
             behaviours = {} if pod is None else parse_behaviours(pod)
         except ValueError as error:
             raise places[kind_and_key_of(workload.template_of)].error(str(error)) from None
-        if behaviours and workload.spec.restart_policy == "Always":
+        if failing_hooks := list(_check_post_start_hooks(workload, behaviours)):
+            yield from failing_hooks
+        elif behaviours and workload.spec.restart_policy == "Always":
             yield from _check_hangs(workload)
             yield from _check_restart_loops(workload, behaviours)
         yield from _check_tiny_memory_limit(workload, behaviours)
         if workload.kind == "Deployment":
             yield from _check_progress_deadline(workload, behaviours)
+
+
+def _check_post_start_hooks(
+    workload: Workload, behaviours: dict[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    """Suspect each container whose postStart hook fails."""
+    for path, container in containers_of(workload):
+        behaviour = behaviours.get(container.image, Behaviour())
+        run = ContainerRun(container.name, behaviour=behaviour, is_precise=True)
+        if why := why_post_start_fails(container, run):
+            owner = with_capped_replicas(workload.template_of, 1)
+            settings = {"behaviours": FrozenMap({container.image: behaviour})}
+            yield ManifestFinding(
+                CONTAINERS_KILLED,
+                (f"the postStart hook of container {run.name} of {workload.title} fails: {why}",),
+                "correct the postStart hook, or remove it",
+                subject=f"container {run.name}",
+                about=kind_and_key_of(owner),
+                field_path=path,
+                experiment=Experiment(
+                    healthy_container_does_not_restart_loop,
+                    (owner,),
+                    OBSERVATION_STEPS,
+                    settings=settings,
+                ),
+            )
 
 
 def _check_hangs(workload: Workload) -> Iterator[ManifestFinding]:

@@ -59,7 +59,7 @@ from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.durations import SLOWEST_START
-from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
+from wavetank.model.kubelet.hooks import POST_START, PRE_STOP, config_for_hooks, hook_command, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,
@@ -202,6 +202,8 @@ def _find_failing_runs(
     first failure, so a second one follows if requests also fail for lack of the probe alone.
     """
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
+    containers = tuple(map(_without_post_start_request, owner.spec.template.spec.containers))
+    owner = _with_pod_spec(owner, evolve(owner.spec.template.spec, containers=containers))
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
         build_small_cluster_config(full_config, (*others, owner)),
@@ -216,8 +218,7 @@ def _find_failing_runs(
     )
 
     def with_pod_spec(spec: PodSpec) -> Run[Any]:
-        template = evolve(owner.spec.template, spec=spec)
-        changed = evolve(owner, spec=evolve(owner.spec, template=template))
+        changed = _with_pod_spec(owner, spec)
         return _simulate_rollout(evolve(config, objects=(*config.objects[:-1], changed)), changed)
 
     run = _simulate_rollout(config, owner)
@@ -232,6 +233,19 @@ def _find_failing_runs(
     unprobed = tuple(evolve(each, readiness_probe=None) for each in graceful.containers)
     second = with_pod_spec(evolve(graceful, containers=unprobed))
     return [run, second] if _has_failed_request(second) and _is_ready_too_early(second) else [run]
+
+
+def _with_pod_spec(owner: Any, spec: PodSpec) -> Any:
+    return evolve(owner, spec=evolve(owner.spec, template=evolve(owner.spec.template, spec=spec)))
+
+
+def _without_post_start_request(container: Container) -> Container:
+    """Let an HTTP postStart hook wait instead, since it would fail for the assumed start-up."""
+    hooks = container.rest.get("lifecycle") or FrozenMap()
+    if not (hooks.get(POST_START) or {}).get("httpGet"):
+        return container
+    waits = freeze({"sleep": {"seconds": DEFAULT_CONTAINER_BEHAVIOUR.hook_takes}})
+    return evolve(container, rest=container.rest.set("lifecycle", hooks.set(POST_START, waits)))
 
 
 def _is_ready_too_early(failed: Run[Any]) -> bool:

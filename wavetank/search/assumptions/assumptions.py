@@ -16,7 +16,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.startup_times import observed_startup_seconds
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour, Durations
 from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
     CLUSTER_DURATIONS,
@@ -26,6 +26,7 @@ from wavetank.search.assumptions.durations import (
     STARTUP,
     Range,
     duration_ranges,
+    has_failing_hook,
 )
 from wavetank.search.assumptions.placement import Placement, WorstPlacements, worst_placements
 
@@ -213,6 +214,8 @@ class AssumptionSpace:
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
         cluster = cluster_config(config)
         assert cluster is not None
+        if self._has_precise_kubelet and has_failing_hook(cluster):
+            fields.setdefault("durations", cluster.durations or FrozenMap({ANY_WORKLOAD: Durations()}))
         if self._has_precise_kubelet and (fields or cluster.scripts_containers):
             fields["precise_kubelet"] = True
         if assumptions.closes_ports:

@@ -22,6 +22,7 @@ from wavetank.model.kubelet.durations import (
     USUAL_CREATION_SECONDS,
     startup_limits,
 )
+from wavetank.model.kubelet.hooks import POST_START, read_hook
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import (
     ANY_WORKLOAD,
@@ -297,6 +298,13 @@ def _takes_time(behaviour: Behaviour) -> bool:
     moments = behaviour.hangs_after, behaviour.closes_after, behaviour.ends_after
     seconds = behaviour.opens_after, behaviour.answers_in, behaviour.hook_takes
     return any((*moments, *seconds)) or behaviour.stops_in != 0
+
+
+def has_failing_hook(config: KubeConfig) -> bool:
+    """Return whether a postStart command fails, which only a container with durations shows."""
+    specs = (_pod_spec(e) for e in (*config.objects, *config.edits) if e.kind in _WORKLOAD_KINDS)
+    containers = (each for spec in specs for each in (*spec.init_containers, *spec.containers))
+    return any(read_hook(each, POST_START).fails for each in containers)
 
 
 def _has_probes(workload: Any) -> bool:
