@@ -18,9 +18,15 @@ from wavetank.checks.rules import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory import custom_pods
 from wavetank.manifests.inventory.runtime_objects import has_configured_creator
+from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.resource import Resource
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.scheduler.config import SchedulerConfig
 
-REPLACEMENTS = {"": "wavetank.checks.rules:collect_rule_declarations"}
+REPLACEMENTS = {
+    "": "wavetank.checks.rules:collect_rule_declarations",
+    "with_default_spreading": "wavetank.manifests.inventory.default_cluster:as_default_cluster",
+}
 
 FINDING_TYPES = tuple(each for each in collect_rule_declarations("FINDING_TYPES") if each.name)
 STATIC_CHECKS = collect_rule_declarations("STATIC_CHECKS")
@@ -52,3 +58,12 @@ def is_created_at_runtime(manifests: Manifests, kind: str, name: str) -> bool:
 def find_pod_field(resource: Resource) -> str:
     """Return the field that shows that the resource has pods, judged without other objects."""
     return custom_pods.find_pod_field(Manifests(()), resource)
+
+
+def with_default_spreading(config: KubeConfig, manifests: Manifests) -> KubeConfig:
+    """Let the scheduler spread each workload's pods, which a default cluster does by itself."""
+    workloads = all_pod_sources(manifests)
+    may_crowd = len(workloads) > 1 and any(each.replicas > 1 for each in workloads)
+    if config.schedulers or manifests.of_kind("Node") or not may_crowd:
+        return config
+    return evolve(config, schedulers=(SchedulerConfig(),))
