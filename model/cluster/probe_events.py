@@ -22,7 +22,11 @@ from wavetank.model.cluster.events import (
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probes import evaluate_probes, startup_probe
 from wavetank.model.kubelet.starting import container_named
-from wavetank.model.machines.container import AWAITING_STARTUP_PROBE, IN_POST_START_HOOK, ContainerRun
+from wavetank.model.machines.container import (
+    AWAITING_STARTUP_PROBE,
+    IN_POST_START_HOOK,
+    ContainerRun,
+)
 from wavetank.model.machines.machine import Sandbox
 
 

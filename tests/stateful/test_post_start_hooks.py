@@ -64,10 +64,14 @@ def test_a_failing_hook_restarts_its_container_with_backoff(
     tank_simulation, tmp_path, hook, startup, restarts
 ):
     durations = {"web": {"startup": startup}, "endpoints": 1}
-    cluster = tank_simulation(manifest(tmp_path), durations=durations, fix_seconds=0, check_model=True)
+    cluster = tank_simulation(
+        manifest(tmp_path), durations=durations, fix_seconds=0, check_model=True
+    )
     cluster.kubectl.apply(manifest(tmp_path, hook))
     was_ready = cluster.run_until(
-        lambda state: [p for p in state.ready_pods("web") if p.spec.containers[0].rest["lifecycle"]],
+        lambda state: [
+            p for p in state.ready_pods("web") if p.spec.containers[0].rest["lifecycle"]
+        ],
         within=60,
     )
     (pod,) = cluster.state.pods_of("web")

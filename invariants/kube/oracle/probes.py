@@ -163,7 +163,9 @@ def fails_post_start(container: Container, run: ContainerRun) -> bool:
     if not (request := handler.get("httpGet")) or request.get("host"):
         return False
     probes = (each.rest for each in (container.readiness_probe, container.liveness_probe) if each)
-    own = {_port_of(each, container) for each in (*probes, container.rest.get("startupProbe") or {})}
+    own = {
+        _port_of(each, container) for each in (*probes, container.rest.get("startupProbe") or {})
+    }
     own |= {*run.behaviour.ports, *(each.container_port for each in container.ports)}
     return run.behaviour.opens_after > 0 and _port_of(handler, container) in own - {None}
 

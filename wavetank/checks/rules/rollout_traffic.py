@@ -59,7 +59,13 @@ from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.durations import SLOWEST_START
-from wavetank.model.kubelet.hooks import POST_START, PRE_STOP, config_for_hooks, hook_command, hook_seconds
+from wavetank.model.kubelet.hooks import (
+    POST_START,
+    PRE_STOP,
+    config_for_hooks,
+    hook_command,
+    hook_seconds,
+)
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,

@@ -215,7 +215,9 @@ class AssumptionSpace:
         cluster = cluster_config(config)
         assert cluster is not None
         if self._has_precise_kubelet and has_failing_hook(cluster):
-            fields.setdefault("durations", cluster.durations or FrozenMap({ANY_WORKLOAD: Durations()}))
+            fields.setdefault(
+                "durations", cluster.durations or FrozenMap({ANY_WORKLOAD: Durations()})
+            )
         if self._has_precise_kubelet and (fields or cluster.scripts_containers):
             fields["precise_kubelet"] = True
         if assumptions.closes_ports:
