@@ -213,8 +213,8 @@ class KubeConfig:
     - ``durations``: how long containers without a behaviour take, by ``namespace/workload`` or
       ``*``. Machines set this field from their ``durations`` option.
     - ``precise_kubelet``: the kubelet follows upstream in the seconds around a probe and a stop
-      (``kubelet/probes.py``, ``termination.py`` and ``containers.py``). ``check`` sets this field,
-      and so does a machine or plain test in which anything takes time.
+      (``kubelet/probes.py``, ``termination.py`` and ``containers.py``). A machine or plain test in
+      which anything takes time sets this field, as do the experiments of ``check`` with behaviours.
     - ``requests``: HTTP requests that users may send. The generated API sessions set this field.
     - ``endpoint_lag``: the seconds, up to 300, after which an endpoint change reaches kube-proxy,
       DNS and the Ingress controller (``endpoint_lag.py``). With a number, every node runs
