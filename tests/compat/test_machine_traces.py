@@ -24,3 +24,12 @@ def test_traces_of_timelines_and_of_slow_or_packed_pods_are_violated(release, co
     traces = sorted(map(str, folder.glob("traces/*.json")))
     done = wavetank("replay", *traces, "--json", "--with", f"{folder}/stored_machines.py")
     assert [json.loads(line)["outcome"] for line in done.stdout.splitlines()] == ["same"] * count
+
+
+@pytest.mark.slow
+def test_an_old_trace_replays_on_its_machine_with_its_own_configuration(wavetank):
+    """A precise kubelet would change its course, and drop its saved margins and fixes."""
+    folder = FIFTH / "example_database"
+    trace = folder / "traces" / "kube-replaced-6e8dc885.json"
+    done = wavetank("replay", str(trace), "--json", "--with", f"{folder}/stored_machines.py")
+    assert json.loads(done.stdout)["explanation"] == json.loads(trace.read_text())["explanation"]

@@ -48,6 +48,7 @@ from wavetank.manifests.inventory.workloads import (
     with_capped_replicas,
 )
 from wavetank.model.api.json_mapping import freeze
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, Probe
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.clock import PassTime
@@ -58,7 +59,13 @@ from wavetank.model.cluster.request_paths import CLUSTER_IP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.durations import SLOWEST_START
-from wavetank.model.kubelet.hooks import PRE_STOP, config_for_hooks, hook_command, hook_seconds
+from wavetank.model.kubelet.hooks import (
+    POST_START,
+    PRE_STOP,
+    config_for_hooks,
+    hook_command,
+    hook_seconds,
+)
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.services.load_balancer import (
     MAX_HEALTH_CHECK_SECONDS,
@@ -170,11 +177,14 @@ def _hook_times(
 
 
 def _hook_config(manifests: Manifests, workload: Workload) -> list[Any]:
-    """Return the ConfigMaps of the workload's namespace if its hooks depend on any."""
+    """Return the ConfigMaps that the workload's hooks may read. Its trace contains no others."""
     config_maps = config_maps_of(manifests, workload.namespace)
-    if not any(config_for_hooks(each, config_maps) for each in workload.spec.containers):
-        return []
-    return [c for c in manifests.of_kind("ConfigMap") if c.metadata.namespace == workload.namespace]
+    keys = {
+        f"{workload.namespace}/{name}"
+        for each in workload.spec.containers
+        for name in config_for_hooks(each, config_maps)
+    }
+    return [each for each in manifests.of_kind("ConfigMap") if key_of(each) in keys]
 
 
 def _lifecycle_signature(workload: Workload) -> Hashable:
@@ -198,6 +208,8 @@ def _find_failing_runs(
     first failure, so a second one follows if requests also fail for lack of the probe alone.
     """
     owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
+    containers = tuple(map(_without_post_start_request, owner.spec.template.spec.containers))
+    owner = _with_pod_spec(owner, evolve(owner.spec.template.spec, containers=containers))
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
         build_small_cluster_config(full_config, (*others, owner)),
@@ -212,8 +224,7 @@ def _find_failing_runs(
     )
 
     def with_pod_spec(spec: PodSpec) -> Run[Any]:
-        template = evolve(owner.spec.template, spec=spec)
-        changed = evolve(owner, spec=evolve(owner.spec, template=template))
+        changed = _with_pod_spec(owner, spec)
         return _simulate_rollout(evolve(config, objects=(*config.objects[:-1], changed)), changed)
 
     run = _simulate_rollout(config, owner)
@@ -228,6 +239,19 @@ def _find_failing_runs(
     unprobed = tuple(evolve(each, readiness_probe=None) for each in graceful.containers)
     second = with_pod_spec(evolve(graceful, containers=unprobed))
     return [run, second] if _has_failed_request(second) and _is_ready_too_early(second) else [run]
+
+
+def _with_pod_spec(owner: Any, spec: PodSpec) -> Any:
+    return evolve(owner, spec=evolve(owner.spec, template=evolve(owner.spec.template, spec=spec)))
+
+
+def _without_post_start_request(container: Container) -> Container:
+    """Let an HTTP postStart hook wait instead, since it would fail for the assumed start-up."""
+    hooks = container.rest.get("lifecycle") or FrozenMap()
+    if not (hooks.get(POST_START) or {}).get("httpGet"):
+        return container
+    waits = freeze({"sleep": {"seconds": DEFAULT_CONTAINER_BEHAVIOUR.hook_takes}})
+    return evolve(container, rest=container.rest.set("lifecycle", hooks.set(POST_START, waits)))
 
 
 def _is_ready_too_early(failed: Run[Any]) -> bool:

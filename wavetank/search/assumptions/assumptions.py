@@ -16,7 +16,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.startup_times import observed_startup_seconds
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
-from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour
+from wavetank.model.machines.behaviour import ANY_WORKLOAD, Behaviour, Durations
 from wavetank.search.assumptions.drawn_placement import with_fewer_moves
 from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
@@ -27,6 +27,7 @@ from wavetank.search.assumptions.durations import (
     STARTUP,
     Range,
     duration_ranges,
+    has_failing_hook,
 )
 from wavetank.search.assumptions.placement import Placement, WorstPlacements, worst_placements
 
@@ -129,6 +130,13 @@ class AssumptionSpace:
         observed = observed_startup_seconds(cluster.running) if cluster.running else {}
         longest = {"/".join(workload): most for workload, (_, most) in observed.items()}
         self.ranges = duration_ranges(cluster, durations, longest, is_plain=is_plain)
+        self._has_precise_kubelet = True
+
+    def use_old_timing(self) -> None:
+        """Leave out the precise kubelet, and a load balancer's delay unless it is declared."""
+        self._has_precise_kubelet = False
+        if (delay := self.ranges.load_balancer) and not delay.is_declared:
+            self.ranges = evolve(self.ranges, load_balancer=None)
 
     def of_slice(
         self, placed: Any, unplaced: Any, workloads: Collection[str], warm_up: int
@@ -256,7 +264,11 @@ class AssumptionSpace:
         fields = self.ranges.config_fields(pick, is_varied=is_varied, accepts=accepts)
         cluster = cluster_config(config)
         assert cluster is not None
-        if fields or cluster.scripts_containers:
+        if self._has_precise_kubelet and has_failing_hook(cluster):
+            fields.setdefault(
+                "durations", cluster.durations or FrozenMap({ANY_WORKLOAD: Durations()})
+            )
+        if self._has_precise_kubelet and (fields or cluster.scripts_containers):
             fields["precise_kubelet"] = True
         if assumptions.closes_ports:
             closing = {
