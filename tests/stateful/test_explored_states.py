@@ -8,8 +8,10 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.cluster.failures import CrashNode
+from wavetank.search.timelines.symmetry import without_symmetric_targets
 from wavetank.search.timelines.visits import VisitPlayer
 from wavetank.stateful import requests_succeed, within_seconds
+from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.claim_state import ClaimState
 
 pytestmark = [pytest.mark.usefixtures("whole_search"), pytest.mark.slow]
@@ -195,3 +197,47 @@ def test_no_pair_is_visited_if_the_limits_allow_one_disturbance(cordons, visits)
 
     assert "all 3 single disturbances" in run_test(Once)
     assert len(visits) == len({timeline for timeline, _, _ in visits})
+
+
+def crashes_kept(machine):
+    state = load_machine_setup(machine).start.state
+    crashes = [CrashNode(each) for each in state.nodes]
+    return [each.node for each in without_symmetric_targets(state, crashes)]
+
+
+def test_adjacent_nodes_with_equal_pods_are_one_target(app):
+    assert crashes_kept(app(deployment(replicas=2))) == ["n1", "n3"]
+    assert crashes_kept(app(deployment(replicas=1))) == ["n1", "n2"]
+
+
+def test_nodes_differ_for_a_stateful_set_and_for_a_pod_that_selects_one(app):
+    ordinals = (
+        deployment().replace("Deployment", "StatefulSet").replace("strategy", "updateStrategy")
+    )
+    assert crashes_kept(app(ordinals)) == ["n1", "n2", "n3"]
+    pinned = deployment(pod="\n      nodeSelector: {kubernetes.io/hostname: n1}")
+    assert crashes_kept(app(pinned)) == ["n1", "n2", "n3"]
+
+
+@pytest.mark.slow
+def test_a_claim_that_names_a_node_gets_every_target_in_every_corner(app, visits):
+    def crashed_in_corners(machine):
+        visits.clear()
+        run_test(machine)
+        corners = (each for each, _, _ in visits if each.assumptions.longest == ("shutdown",))
+        return {action.node for each in corners for _, action in each.disturbances}
+
+    class Counts(app(deployment())):
+        faults, max_disturbances, vary = {"crash_node": 1}, 1, ["durations"]
+
+        @invariant()
+        def has_pods(self):
+            assert self.state.pods_of("web")
+
+    class Names(Counts):
+        @invariant()
+        def has_pods(self):
+            assert self.state.get("Node", "n2")
+
+    assert crashed_in_corners(Counts) == {"n1", "n3"}
+    assert crashed_in_corners(Names) == {"n1", "n2", "n3"}

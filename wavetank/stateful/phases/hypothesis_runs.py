@@ -18,7 +18,7 @@ from wavetank.stateful.support.cpu_limit import OutOfTime
 REUSED_SHARE = 0.1
 """The share of ``max_examples`` that Hypothesis spends on stored cases when it also generates."""
 
-SHARE_AFTER_TIMELINES = 0.4
+SHARE_AFTER_TIMELINES = 0.2
 """The share of the default ``max_examples`` that an application's test runs after its timelines."""
 
 MIN_RUNS = 5

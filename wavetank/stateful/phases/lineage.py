@@ -46,6 +46,8 @@ def search_deeper(machine: Any, wanted: settings) -> TimelineOutcome:
         for search in searches:
             if (outcome := first_failure(machine, search, is_counted=True)).failing_timeline:
                 return with_fewest_assumptions(machine, outcome)
+            if search.is_exhausted and search.largest < MIN_DISTURBANCES:
+                break  # no set is larger than a pair, however slow the containers are
         _add_to_summary(totals, searches)
     if machine._wavetank_test.wants_margins:
         return _search_margin(machine, LineageSearch(steps, size + MARGIN_DISTURBANCES), totals)
@@ -61,9 +63,9 @@ def _starts(machine: Any, assumptions: Assumptions) -> bool:
 def _add_to_summary(totals: MachineTotals, searches: list[LineageSearch]) -> None:
     titles = zip(("beyond pairs", "beyond pairs, with slow start-up"), searches, strict=False)
     totals.lineage = tuple(f"{title}: {_describe(each)}" for title, each in titles if each.sets)
-    if totals.scope is not None and (sets := sum(each.sets for each in searches)):
-        largest = format_count(max(each.largest for each in searches), "disturbance")
-        totals.scope.sampled.append(f"{format_count(sets, 'set')} of up to {largest}")
+    sets, largest = sum(each.sets for each in searches), max(each.largest for each in searches)
+    if totals.scope is not None and largest >= MIN_DISTURBANCES:
+        totals.scope.sampled.append(f"{format_count(sets, 'set')} of up to {largest} disturbances")
 
 
 def _search_margin(machine: Any, search: LineageSearch, totals: MachineTotals) -> TimelineOutcome:

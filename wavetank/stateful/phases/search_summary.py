@@ -73,9 +73,8 @@ def _add_singles(
         others = format_count(begun, "other corner or placement", "other corners and placements")
         scope.sampled.append(f"single disturbances in {others}")
     if between:
-        scope.sampled.append(
-            f"single disturbances at {format_count(between, 'point')} between the corners"
-        )
+        points = format_count(between, "point")
+        scope.sampled.append(f"single disturbances at {points} between the corners")
     if left := sum(each not in played and each not in order.not_converged for each in corners):
         scope.not_tried.append(f"{format_count(left, 'corner')} of the durations")
     scope.is_cut_short = bool(begun or left)
