@@ -30,7 +30,7 @@ STEPS_PER_RULE = 70
 SHARE_WITHOUT_USER_CODE = 0.125
 """The share of that limit for a machine that checks only the built-in invariants of the model."""
 
-LATER_STAGE_SHARE = 0.025
+LATER_STAGE_SHARE = 0.03
 """The share of their limits that other timings and pairs get under each other assumption."""
 
 PLACEMENT_SHARE = 0.15
