@@ -241,3 +241,32 @@ def test_a_claim_that_names_a_node_gets_every_target_in_every_corner(app, visits
 
     assert crashed_in_corners(Counts) == {"n1", "n3"}
     assert crashed_in_corners(Names) == {"n1", "n2", "n3"}
+
+
+def names_a_node(self):
+    assert len(self.state.pods_on_node("n2")) < 9
+
+
+def reads_an_endpoint(self):
+    assert all(each.node_name != "n9" for each in self.state.ready_endpoints("web"))
+
+
+def takes_the_last_pod(self):
+    assert self.state.pods_of("web")[-1] in self.state.pods_of("web")
+
+
+def unpacks_the_pods(self):
+    *_, last = self.state.pods_of("web")
+    assert last
+
+
+def counts_pods(self):
+    assert len(self.state.serving_pods("web")) + len(self.state.ready_endpoints("web")) > 0
+
+
+@pytest.mark.parametrize(
+    "claim", [names_a_node, reads_an_endpoint, takes_the_last_pod, unpacks_the_pods, counts_pods]
+)
+def test_only_a_claim_that_counts_is_symmetric(app, claim):
+    machine = type("Web", (app(deployment(), SERVICE),), {"claim": invariant()(claim)})
+    assert ClaimState(machine()).is_symmetric == (claim is counts_pods)

@@ -11,8 +11,11 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.api.service import Endpoint
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.services.outcome import FailingRequest
 from wavetank.search.timelines.state_view import HISTORY_FIELDS
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.workers.side_effects import SharedState
@@ -27,9 +30,17 @@ _HISTORY_NAMES = frozenset(
 ) - {*dir(ClusterQueries), "now", "object", "stored_object", "stored_objects"}
 """The names by which code can read the history of a run, or may do so."""
 
-_IDENTIFYING_NAMES = frozenset(
-    ("metadata", "spec", "status", "get", "object", "objects", "nodes", "machines", "pod", "node")
+_COUNTING_NAMES = (
+    *("pods_of", "ready_pods", "serving_pods", "failing_requests", "clock"),
+    *("endpoints", "ready_endpoints", "serving_endpoints"),
 )
+
+_IDENTIFYING_NAMES = frozenset(
+    (
+        *(name for cls in (ControlPlane, Pod, Endpoint, FailingRequest) for name in dir(cls)),
+        *("key_of", "str", "repr", "next", "pop", "zip", "enumerate", "islice", "itemgetter"),
+    )
+).difference(_COUNTING_NAMES, dir(object))
 """The names by which code can tell equal nodes or pods apart. Counting pods needs none."""
 
 
@@ -40,7 +51,9 @@ class ClaimState:
         execution, cls = machine._wavetank, type(machine)
         own = [each for each in execution.setup.start.checker.invariants if is_user_declared(each)]
         self._shared = SharedState(cls, (machine._wavetank_factory, own, execution.run.model))
-        self.is_symmetric = self._shared.names.isdisjoint(_IDENTIFYING_NAMES)
+        self.is_symmetric = not (
+            self._shared.picks_items or self._shared.names & _IDENTIFYING_NAMES
+        )
         self._is_watchable = not (
             self._shared.obstacle
             or self._shared.names & _HISTORY_NAMES

@@ -7,6 +7,7 @@ sees the state inside an installed library.
 
 from __future__ import annotations
 
+import dis
 import gc
 import io
 import logging
@@ -73,6 +74,8 @@ _EXTERNAL_PACKAGES = frozenset(
 )
 """Names and packages by which code uses files, processes, the network or hidden state."""
 
+_PICKING_OPERATIONS = ("BINARY_SUBSCR", "BINARY_SLICE", "UNPACK_SEQUENCE", "UNPACK_EX")
+
 _IMMUTABLE_TYPE_FLAG = 1 << 8
 
 
@@ -84,13 +87,14 @@ class SharedState:
     """The mutable objects that a ``machine`` class's code and the other ``roots`` can reach.
 
     ``obstacle`` says why they cannot be watched, or is "". ``names`` are all that the code uses.
+    ``picks_items`` says that it indexes, slices or unpacks something.
     """
 
     def __init__(self, machine: type[Any], roots: Iterable[object]) -> None:
         self._own_packages = {_package(each.__module__) for each in machine.__mro__}
         self._watched: list[object] = []
         self._seen: dict[tuple[int, bool], object] = {}
-        self.obstacle, self.names = "", set[str]()
+        self.obstacle, self.names, self.picks_items = "", set[str](), False
         pending = [(each, True) for each in (machine, *roots)]
         try:
             while pending:
@@ -175,8 +179,10 @@ class SharedState:
                     yield member
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
-        names = set(_names_in(function.__code__))
+        codes = list(_with_nested(function.__code__))
+        names = {name for each in codes for name in each.co_names}
         self.names |= names
+        self.picks_items = self.picks_items or any(map(_picks_items, codes))
         if external := names & _EXTERNAL_NAMES:
             raise _Unwatchable(f"{function.__qualname__} uses {min(external)}")
         yield from (function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ()))
@@ -217,11 +223,17 @@ def _is_transparent(cls: type) -> bool:
     return cls in _TRANSPARENT or not is_native or _package(cls.__module__) == "typing"
 
 
-def _names_in(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
+def _with_nested(code: CodeType) -> Iterator[CodeType]:
+    yield code
     for each in code.co_consts:
         if isinstance(each, CodeType):
-            yield from _names_in(each)
+            yield from _with_nested(each)
+
+
+def _picks_items(code: CodeType) -> bool:
+    """From Python 3.14, a subscript is a binary operation with the argument ``[]``."""
+    operations = dis.get_instructions(code)
+    return any(each.opname in _PICKING_OPERATIONS or each.argrepr == "[]" for each in operations)
 
 
 def capture_output() -> Callable[[], bool]:
