@@ -185,3 +185,19 @@ def test_drawn_assumptions_shrink_to_the_fewest_and_shortest():
     start = Assumptions(placement="packed on node n1", chosen=FrozenMap(drawn))
     shrunk = plainest(start, lambda each: each.chosen.get("startup default/a", 0) >= 12)
     assert shrunk == Assumptions(chosen=FrozenMap({"startup default/a": 12}))
+
+
+@pytest.mark.slow
+def test_the_summary_names_only_what_was_varied(app):
+    class Placed(app(probed())):
+        user_operations, vary, max_disturbances = ["delete_pod"], ["placement"], 1
+        durations = {"web": {"startup": (3, 9)}}
+
+        @invariant()
+        def exists(self):
+            assert self.state.get("Deployment", "web")
+
+    summary = run_test(Placed, examples=6, stateful_step_count=2, is_verbose=False)
+    assert "with the usual placement" in summary and "with drawn placements" in summary
+    assert "shortest" not in summary and "slow" not in summary
+    assert "not tried: other durations; more than 1 disturbance in one run" in summary

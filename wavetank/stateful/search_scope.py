@@ -6,12 +6,16 @@ from collections.abc import Iterator
 
 from attrs import define, field
 
+from wavetank.invariants.plurals import format_count
+
 
 @define
 class SearchScope:
     """Phrases on what was covered completely, sampled, not tried and assumed.
 
-    ``is_cut_short`` says that a higher step limit would cover more.
+    - ``is_cut_short``: a higher step limit would cover more.
+    - ``largest_set``: the most disturbances in a timeline.
+    - ``drawn``: what random runs can draw, such as ``durations and placements``.
     """
 
     complete: list[str] = field(factory=list)
@@ -19,14 +23,25 @@ class SearchScope:
     not_tried: list[str] = field(factory=list)
     assumed: list[str] = field(factory=list)
     is_cut_short: bool = False
+    largest_set: int = 1
+    drawn: str = ""
 
-    def describe(self, sampled: list[str], not_tried: list[str]) -> Iterator[str]:
-        """Yield a line for each part, with these further phrases."""
+    def describe(self, runs: int, drawn_runs: int, *, has_built_ins: bool) -> Iterator[str]:
+        """Yield a line for each part, after that many random runs."""
+        random = format_count(runs, "random run")
+        not_tried = list(self.not_tried)
+        if drawn_runs:
+            random += f", {drawn_runs:,} with drawn {self.drawn}"
+        elif self.drawn:
+            not_tried.append(f"random {self.drawn}")
+        size = format_count(self.largest_set, "disturbance")
+        not_tried.append(f"more than {size} in one run" + ", except in random runs" * bool(runs))
+        not_tried += [] if has_built_ins else ["wavetank's built-in invariants"]
         more = ["a higher max_examples tries more"] if self.is_cut_short else []
         parts = {
             "complete": self.complete,
-            "sampled": [*self.sampled, *sampled, *more],
-            "not tried": [*self.not_tried, *not_tried],
+            "sampled": [*self.sampled, random, *more],
+            "not tried": not_tried,
             "assumed": self.assumed,
         }
         return (f"{title}: {'; '.join(phrases)}" for title, phrases in parts.items() if phrases)

@@ -215,13 +215,8 @@ class MachineTotals:
             yield from selection.describe(name, is_verbose)
         has_all = is_verbose or self.scope is None
         if self.scope is not None:
-            drawn = f", {self.drawn_runs:,} with drawn durations and placements" * bool(
-                self.drawn_runs
-            )
-            unchecked = ["wavetank's built-in invariants"] if self.defers_built_ins else []
-            yield from self.scope.describe(
-                [format_count(self.runs, "random run") + drawn], unchecked
-            )
+            has_built_ins = not self.defers_built_ins
+            yield from self.scope.describe(self.runs, self.drawn_runs, has_built_ins=has_built_ins)
         if has_all:
             yield from self._describe_search()
         yield from self.reduction

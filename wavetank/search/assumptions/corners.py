@@ -34,6 +34,11 @@ def _varying(space: AssumptionSpace) -> list[tuple[str, str]]:
     return [(name, key) for key, name, _ in space.variables() if name in _OF_CONTAINERS]
 
 
+def names_in_corners(space: AssumptionSpace) -> list[str]:
+    """Return the durations that each container has at either end, independently of the rest."""
+    return list(dict.fromkeys(name for name, _ in _varying(space)))
+
+
 def has_few_corners(space: AssumptionSpace) -> bool:
     """Return whether the alternatives and :func:`further_corners` are all the corners."""
     return 1 << len(_varying(space)) <= MAX_CORNERS

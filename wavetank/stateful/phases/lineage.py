@@ -66,6 +66,7 @@ def _add_to_summary(totals: MachineTotals, searches: list[LineageSearch]) -> Non
     sets, largest = sum(each.sets for each in searches), max(each.largest for each in searches)
     if totals.scope is not None and largest >= MIN_DISTURBANCES:
         totals.scope.sampled.append(f"{format_count(sets, 'set')} of up to {largest} disturbances")
+        totals.scope.largest_set = largest
 
 
 def _search_margin(machine: Any, search: LineageSearch, totals: MachineTotals) -> TimelineOutcome:

@@ -13,7 +13,7 @@ from wavetank.search.assumptions.assumptions import (
     Assumptions,
     AssumptionSpace,
 )
-from wavetank.search.assumptions.corners import has_few_corners
+from wavetank.search.assumptions.corners import has_few_corners, names_in_corners
 from wavetank.search.assumptions.placement_history import MAX_OPERATIONS
 from wavetank.search.timelines.search import SearchStage, TimelineCoverage
 from wavetank.stateful.phases.search_order import SearchOrder
@@ -21,14 +21,17 @@ from wavetank.stateful.search_scope import SearchScope
 
 _Coverages: TypeAlias = Mapping[Assumptions, TimelineCoverage]
 
-_LATER_STAGES = {SearchStage.VARIATIONS: "other timings", SearchStage.PAIRS: "pairs"}
+_LATER_STAGES = {SearchStage.VARIATIONS: "other timing", SearchStage.PAIRS: "pair"}
 
 
 def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
     """Return the short summary."""
     scope, played = SearchScope(), order.coverage()
     _add_singles(scope, space, order, played)
-    _add_later_stages(scope, played)
+    _add_later_stages(scope, space, played)
+    scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
+    is_drawn = {"durations": space.varying(), "placements": space.worst.moves or space.placements}
+    scope.drawn = " and ".join(name for name, is_varied in is_drawn.items() if is_varied)
     if any(each.least < each.most for _, _, each in space.variables()):
         scope.assumed.append(space.describe_ranges())
     else:
@@ -59,15 +62,10 @@ def _add_singles(
     done = [key for key, each in played.items() if not each.left[SearchStage.SINGLES]]
     corners = [each for each in (*order.main, *order.corners) if not each.placement]
     conditions = []
-    if (count := sum(each in done for each in corners)) == len(corners) > 1:
-        which = "all" if has_few_corners(space) else "the main"
-        conditions.append(f"in {which} {count:,} corners of the durations")
-    elif len(corners) > 1:
-        conditions.append(f"in {count:,} of {len(corners):,} corners of the durations")
+    if len(corners) > 1:
+        conditions.append(_describe_corners(space, sum(e in done for e in corners), len(corners)))
     if count := sum(bool(each.placement) for each in done):
-        history = f" and from up to {MAX_OPERATIONS} earlier rollouts and drains"
-        kinds = f"(chosen from packings{history * bool(space.worst.moves)})"
-        conditions.append(f"from {format_count(count, 'unlucky placement')} {kinds}")
+        conditions.append(_describe_placements(space, count))
     scope.complete.append(", ".join((first.describe_singles(), *conditions)))
     if begun := len(played) - len(done):
         others = format_count(begun, "other corner or placement", "other corners and placements")
@@ -80,21 +78,43 @@ def _add_singles(
     scope.is_cut_short = bool(begun or left)
 
 
-def _add_later_stages(scope: SearchScope, played: _Coverages) -> None:
+def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
+    which = "all" if has_few_corners(space) else "the main"
+    count = f"{which} {done:,}" if done == total else f"{done:,} of {total:,}"
+    names = " and ".join(names_in_corners(space)).replace("startup", "start-up")
+    return f"in {count} corners of the durations" + f" (shortest or longest {names})" * bool(names)
+
+
+def _describe_placements(space: AssumptionSpace, count: int) -> str:
+    """The placements are not combined with the corners: each has one set of durations."""
+    history = f", or as left by up to {MAX_OPERATIONS} rollouts and drains"
+    placements = format_count(count, "unlucky placement")
+    placements = f"from {placements} (packed{history * bool(space.worst.moves)})"
+    return f"and {placements} with slow start-up only" if space.varying() else placements
+
+
+def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Coverages) -> None:
     first, others = played[LUCKIEST], [each for key, each in played.items() if key != LUCKIEST]
-    where = " with the shortest durations and the usual placement" if others else ""
+    lucky, unlucky = [], []
+    if space.varying():
+        lucky.append("the shortest durations")
+        unlucky.append("slow containers")
+    if space.placements:
+        lucky.append("the usual placement")
+        unlucky.append("unlucky placements")
+    where = f" with {' and '.join(lucky)}" if lucky else ""
     complete, sampled = [], []
     for stage, title in _LATER_STAGES.items():
         if first.left[stage]:
-            sampled.append(f"{first.format_progress(stage)} {title}")
+            sampled.append(f"{first.format_progress(stage)} {title}s")
         elif first.played[stage]:
-            complete.append(f"all {first.played[stage]:,} {title}")
+            complete.append(f"all {first.played[stage]:,} {title}s")
     scope.complete += [" and ".join(complete) + where] if complete else []
     scope.sampled += [" and ".join(sampled) + where] if sampled else []
     scope.is_cut_short |= bool(sampled)
     counts = {title: sum(e.played[stage] for e in others) for stage, title in _LATER_STAGES.items()}
-    if some := [f"{count:,} {title}" for title, count in counts.items() if count]:
-        scope.sampled.append(f"{' and '.join(some)} with slow containers or unlucky placements")
+    if some := [format_count(count, title) for title, count in counts.items() if count]:
+        scope.sampled.append(f"{' and '.join(some)} with {' or '.join(unlucky)}")
 
 
 def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
