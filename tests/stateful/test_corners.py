@@ -3,7 +3,8 @@
 from itertools import product
 
 import pytest
-from hypothesis import Phase
+from hypothesis import Phase, given, settings
+from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule
 
@@ -18,6 +19,7 @@ from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.drawn_assumptions import plainest
+from wavetank.stateful.statistics import pop_totals
 
 PROBED = '"web:v1", readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}'
 
@@ -201,3 +203,38 @@ def test_the_summary_names_only_what_was_varied(app):
     assert "with the usual placement" in summary and "with drawn placements" in summary
     assert "shortest" not in summary and "slow" not in summary
     assert "not tried: other durations; more than 1 disturbance in one run" in summary
+
+
+@pytest.fixture
+def claims_little(app):
+    class Web(app(deployment(replicas=1))):
+        @invariant()
+        def exists(self):
+            assert self.state.get("Deployment", "web")
+
+    return Web
+
+
+def test_an_instance_in_a_given_test_leaves_the_draws_to_that_test(claims_little):
+    @settings(deadline=None, database=None, derandomize=True)
+    @given(st.data())
+    def test(data):
+        claims_little()
+        assert data.draw(st.integers(1, 5)) < 3
+
+    with pytest.raises(AssertionError, match="3 < 3"):
+        test()
+    pop_totals()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_fair", [True, False])
+def test_timelines_replace_random_runs_only_under_fair_time(claims_little, monkeypatch, is_fair):
+    monkeypatch.setattr("wavetank.stateful.phases.assumptions.MIN_PAIRS", 0)
+
+    class Few(claims_little):
+        user_operations, vary, max_disturbances = ["delete_pod"], (), 1
+        fair_time, default_examples = is_fair, 10
+
+    runs = int(run_test(Few, examples=10).split()[2])
+    assert (runs < 10) == is_fair

@@ -32,7 +32,7 @@ from wavetank.stateful.execution.scripts import (
     is_test_failure,
 )
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
-from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.assumptions import has_claims_to_vary, runs_like_timelines
 from wavetank.stateful.options.definitions import MachineKind, definitions_of, is_built_in_rule
 from wavetank.stateful.options.own_invariants import is_invalid_invariant
 from wavetank.stateful.options.setup import (
@@ -106,7 +106,7 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
         start = starts.draw(context.data.draw)
         setup = start.setup
     opening, case_opening = () if start is None else start.opening, None
-    if may_have_timelines(type(machine)) and has_claims_to_vary(type(machine), setup):
+    if _may_draw_assumptions(machine, setup):
         case_opening = draw_case_opening(machine._wavetank_test, context.data)
         if case_opening is not None and case_opening.header == VARIED_HEADER:
             setup, start = _draw_setup(machine._wavetank_test, context.data.draw)
@@ -124,13 +124,21 @@ def _begin_test_case(machine: ModelMachine[Any], fair_time: bool) -> Execution[A
     return execution
 
 
+def _may_draw_assumptions(machine: ModelMachine[Any], setup: MachineSetup) -> bool:
+    """An instance in a ``@given`` test draws nothing, because the later draws are the user's."""
+    if not may_have_timelines(type(machine)) or not has_claims_to_vary(type(machine), setup):
+        return False
+    has_runner = machine._wavetank_test.source is not CaseSource.WITHOUT_RUNNER
+    return has_runner or _given_factory() is not None
+
+
 def _draw_setup(test: MachineTest, draw: DrawFunction) -> tuple[MachineSetup, Any]:
     """Return the set-up and the start of a run with drawn assumptions, if the cluster starts so."""
     setup = test.setup()
     assert setup.assumptions is not None
-    is_only_aim = setup.defers_built_ins and definitions_of(test.machine).wants_fair_time
+    is_preferred = runs_like_timelines(test.machine, setup)
     with exclude_from_deadline(), suppress(NotConverged):
-        assumptions = draw_assumptions(setup.assumptions, draw, is_only_aim=is_only_aim)
+        assumptions = draw_assumptions(setup.assumptions, draw, is_preferred=is_preferred)
         if assumptions != LUCKIEST:
             return test.setup_under(assumptions), assumptions
     return setup, None
@@ -205,12 +213,16 @@ def _find_machine_factory() -> Any:
 
     A factory may build new arguments for each instance, or change the instance afterwards.
     """
+    return None if isinstance(factory := _given_factory(), type) else factory
+
+
+def _given_factory() -> Any:
+    """Return the class or function that Hypothesis is running as a state machine, or None."""
     context = current_build_context() if currently_in_test_context() else None
     handle = getattr(getattr(context, "wrapped_test", None), "hypothesis", None)
     test = getattr(handle, "inner_test", None)
     names = getclosurevars(test).nonlocals if isfunction(test) else {}
-    factory = names.get("state_machine_factory")
-    return None if isinstance(factory, type) else factory
+    return names.get("state_machine_factory")
 
 
 def guarded_rule(rule: Any) -> Any:

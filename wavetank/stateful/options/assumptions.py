@@ -25,6 +25,11 @@ def has_claims_to_vary(machine: Any, setup: MachineSetup) -> bool:
     return bool(has_invariants or own.has_assertions)
 
 
+def runs_like_timelines(machine: Any, setup: MachineSetup) -> bool:
+    """Return whether a class's random runs check only its own claims, and under fair time."""
+    return setup.defers_built_ins and definitions_of(machine).wants_fair_time
+
+
 def setup_under(setup: MachineSetup, assumptions: Assumptions) -> MachineSetup:
     """Return the set-up for other assumptions. Raises ``BadInput`` if it cannot converge.
 

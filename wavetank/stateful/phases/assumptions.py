@@ -10,12 +10,10 @@ from hypothesis import settings
 from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.search.assumptions.assumptions import (
-    LUCKIEST,
-)
+from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful.execution.script_replay import new_machine_of_class
-from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.options.assumptions import has_claims_to_vary, runs_like_timelines
 from wavetank.stateful.options.closing_servers import describe_failure_if_closed
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.lineage import search_deeper
@@ -69,7 +67,8 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
         totals.assumptions = tuple(describe_each(setup.assumptions, order))
         _warn_if_ports_must_stay_open(machine, wanted)
         has_pairs = order.coverage()[LUCKIEST].played[SearchStage.PAIRS] >= MIN_PAIRS
-        machine._wavetank_test.has_searched_application = has_pairs and setup.defers_built_ins
+        is_covered = has_pairs and runs_like_timelines(type(machine), setup)
+        machine._wavetank_test.has_searched_application = is_covered
     return TimelineOutcome()
 
 

@@ -14,14 +14,14 @@ from wavetank.stateful.support.stored_draws import DrawFunction
 
 
 def draw_assumptions(
-    space: AssumptionSpace, draw: DrawFunction, *, is_only_aim: bool
+    space: AssumptionSpace, draw: DrawFunction, *, is_preferred: bool
 ) -> Assumptions:
     """Draw each duration of each container from its whole range, and the placement.
 
     Only a run that draws nothing can check the built-in invariants or stall components. About one
-    in two does that, or one in four if the user's claims under fair time are the only aim.
+    in two does that, or one in four if a run with drawn assumptions ``is_preferred``.
     """
-    if draw(st.integers(0, 3)) < (1 if is_only_aim else 2):
+    if draw(st.integers(0, 3)) < (1 if is_preferred else 2):
         return LUCKIEST
     seconds = {
         f"{name} {key}": (draw(st.integers(each.least, each.most)), each.least)
