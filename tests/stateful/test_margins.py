@@ -2,12 +2,13 @@
 
 import pytest
 from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, run_test
 from tests.stateful.test_assumptions import PROBE, released, web
 from wavetank.report.terminal import format_explanation
-from wavetank.stateful import requests_succeed
+from wavetank.stateful import requests_succeed, within_seconds
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -87,3 +88,23 @@ def test_a_pass_reports_its_margins_on_request(app):
     assert_documented(summary)
     summary = run_test(released(app(web(PROBE, strategy="Recreate")), outage=60, **options))
     assert "margin: Deployment web: 0 serving pods; longest outage 13 s" in summary
+
+
+@pytest.mark.slow
+def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
+    class Both(app(web(PROBE))):
+        user_operations, max_user_operations, max_disturbances = ["delete_pod"], 1, 1
+        vary, durations = ["durations"], {"creation": 0, "probe_phase": "early"}
+
+        @invariant()
+        @within_seconds(20)
+        def is_replaced(self):
+            assert len(self.state.serving_pods("web")) >= 2
+
+        @invariant()
+        @within_seconds(20)
+        def at_most_two_are_ready(self):
+            assert sum(bool(each.status.ready) for each in self.state.pods_of("web")) <= 2
+
+    (margin,) = sections(counterexample(Both))["Margin"]
+    assert margin.startswith("this timeline passes if web starts in under")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any
 
 from hypothesis import settings
@@ -16,6 +17,7 @@ from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.phases.context import CaseFailure, MachineTest
 from wavetank.stateful.phases.thresholds import (
+    failing_timeline_in_corners,
     failing_timeline_under,
     failure_thresholds,
     passes_up_to,
@@ -84,8 +86,10 @@ def _tolerated_lag(test: MachineTest, wanted: settings) -> Iterator[str]:
     tried = space.alternatives() or [LUCKIEST]
 
     def passes(lag: int) -> bool:
-        lagging = (with_seconds(each, ENDPOINTS, lag) for each in tried)
-        return not any(failing_timeline_under(machine, each, wanted) for each in lagging)
+        lagging = partial(with_seconds, duration=ENDPOINTS, seconds=lag)
+        if any(failing_timeline_under(machine, lagging(each), wanted) for each in tried):
+            return False
+        return failing_timeline_in_corners(machine, lagging, wanted) is None
 
     passed = max(space.assumed_seconds(tried[0])[ENDPOINTS].values())
     if passes(max(passed, MAX_TOLERATED_LAG)):

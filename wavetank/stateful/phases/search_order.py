@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from math import inf
 from typing import Any
 
@@ -69,7 +69,7 @@ class SearchOrder:
                 yield search.continue_until(SearchStage.SINGLES, steps)
         for search in self._searches.values():
             yield search.continue_until(SearchStage.SINGLES)
-        yield from self._further_corners()
+        yield from self.further_corners()
 
     def coverage(self) -> dict[Assumptions, TimelineCoverage]:
         """Return what has been played under each of the assumptions that were begun."""
@@ -82,12 +82,15 @@ class SearchOrder:
             yield from self._space.timings()
             yield from self._space.alternatives()[len(self._space.timings()) :]
 
-    def _further_corners(self) -> Iterator[TimelineSearch]:
+    def further_corners(
+        self, change: Callable[[Assumptions], Assumptions] = lambda each: each
+    ) -> Iterator[TimelineSearch]:
+        """Yield the turns of the further corners and the points between, each with a ``change``."""
         if self._space is not None:
             self.corners, self.between = further_corners(self._space), inner_points(self._space)
         pods = len(control_plane_of(self._machine._wavetank.setup.start.state).objects("Pod"))
         left = CORNERS_SHARE * step_unit(self._machine, self._wanted)
-        for number, assumptions in enumerate((*self.corners, *self.between)):
+        for number, assumptions in enumerate(map(change, (*self.corners, *self.between))):
             if left <= 0 and number >= MIN_CORNERS:
                 return
             if (search := self._new_search(assumptions, only_singles=True)) is not None:

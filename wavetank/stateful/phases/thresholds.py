@@ -26,6 +26,7 @@ from wavetank.search.assumptions.durations import (
 from wavetank.search.timelines.playback import play_timeline
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.phases.search_order import SearchOrder
 from wavetank.stateful.phases.timelines import (
     TimelineOutcome,
     new_timeline_search,
@@ -131,7 +132,10 @@ def _threshold(
             failing_timeline_under(machine, with_seconds(e, duration, limit), wanted)
             for e in alternatives
         )
-        if (other := next(filter(None, others), None)) is None:
+        other = next(filter(None, others), None) or failing_timeline_in_corners(
+            machine, partial(_shortened, space, duration, limit), wanted
+        )
+        if other is None:
             return limit + 1, True
         if not limit or not _passes(machine, other, duration, 0):
             break
@@ -150,6 +154,27 @@ def failing_timeline_under(
         return search.timeline
     has_failed = play_search(machine, search, is_counted=False).failing_timeline is not None
     return search.timeline if has_failed else None
+
+
+def failing_timeline_in_corners(
+    machine: Any, change: Callable[[Assumptions], Assumptions], wanted: settings
+) -> Timeline | None:
+    """Return a single disturbance that fails in one of the further corners, after a change."""
+    for search in SearchOrder(machine, wanted).further_corners(change):
+        if play_search(machine, search, is_counted=False).failing_timeline is not None:
+            return search.timeline
+    return None
+
+
+def _shortened(
+    space: AssumptionSpace, duration: str, limit: int, assumptions: Assumptions
+) -> Assumptions:
+    """Return the assumptions with at most ``limit`` seconds for a duration."""
+    for key, name, possible in space.variables():
+        is_meant = duration == name or f"{name} {key}/".startswith(f"{duration}/")
+        if is_meant and space.seconds(assumptions, key, name, possible) > limit:
+            assumptions = with_seconds(assumptions, f"{name} {key}", limit)
+    return assumptions
 
 
 def _passes(machine: Any, timeline: Timeline, duration: str, seconds: int) -> bool:
