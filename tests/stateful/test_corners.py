@@ -6,7 +6,7 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
-from hypothesis.stateful import invariant, rule
+from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.traffic_apps import app as served_app
@@ -238,3 +238,19 @@ def test_timelines_replace_random_runs_only_under_fair_time(claims_little, monke
 
     runs = int(run_test(Few, examples=10).split()[2])
     assert (runs < 10) == is_fair
+
+
+@pytest.mark.slow
+def test_run_state_machine_as_test_says_what_a_drawn_run_assumed(app):
+    class Avoids(app(deployment(replicas=1))):
+        user_operations, vary, max_disturbances = ["rollout_restart"], ["placement"], 1
+
+        @invariant()
+        def does_not_start_on_n3(self):
+            assert all("web-0" not in each.metadata.name for each in self.state.pods_on_node("n3"))
+
+    effort = {"database": None, "derandomize": True, "stateful_step_count": 1}
+    with pytest.raises(AssertionError) as caught:
+        run_state_machine_as_test(Avoids, settings=settings(Avoids.TestCase.settings, **effort))
+    pop_totals()
+    assert "moved to n3" in section(caught.value.wavetank_trace, "Assumed")

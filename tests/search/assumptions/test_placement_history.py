@@ -167,3 +167,13 @@ def test_a_drawn_label_is_stored_started_and_shrunk(worst):
 )
 def test_a_drawn_label_that_the_manifests_forbid_is_the_usual_placement(worst, label):
     assert worst(workload(replicas=2, **apart(HOST))).named(f"moved to {label}") is None
+
+
+def test_a_drawn_placement_keeps_a_pod_with_the_one_that_it_requires(worst):
+    found = worst(workload("web", 1), workload("cache", 1, **apart(kind="podAffinity")))
+    assert found.named("moved to n2 (Deployment web)") is None
+    random = Random(0)
+    labels = {draw_label(found.moves, random.randrange) for _ in range(40)} - {""}
+    assert labels == {
+        f"moved to {node} (Deployment cache); {node} (Deployment web)" for node in ("n2", "n3")
+    }

@@ -17,7 +17,7 @@ from wavetank.core.variants.restrictions import cluster_config, with_cluster_con
 from wavetank.invariants.feasibility import ZONE_LABEL, PodGroup, StorageIndex, build_problem
 from wavetank.invariants.feasibility.grouping import with_volume_requirements
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
-from wavetank.invariants.feasibility.problem import hard_spread_constraints
+from wavetank.invariants.feasibility.problem import affinity_of, hard_spread_constraints
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
@@ -90,14 +90,15 @@ class PodMoves:
     def after_deletions(self, wanted: Places, *, is_exact: bool) -> Places | None:
         """Delete the pods that are ``wanted`` elsewhere, and schedule their replacements there.
 
-        Unless ``is_exact``, a pod that does not fit there takes another node.
+        Unless ``is_exact``, a pod that does not fit there takes another node. A pod with
+        required pod affinity is scheduled again in any case, since its companion may have moved.
         """
         with self._cluster(self.usual) as cluster:
             waiting = [
                 (name, index, node)
-                for name, nodes in wanted.items()
+                for name, nodes in {**self.usual, **wanted}.items()
                 for index, node in enumerate(nodes)
-                if node != self.usual[name][index]
+                if node != self.usual[name][index] or affinity_of(self._groups[name][index].spec)
             ]
             for name, index, _ in waiting:
                 cluster.remove(name, index)
@@ -143,7 +144,8 @@ class PodMoves:
                     cluster.put(other, index, source)
                 else:
                     free, largest = free_nodes(), size
-            return None if free or cluster.places() == self.usual else cluster.places()
+            places = cluster.places()
+        return None if free or places == self.usual else self.after_deletions(places, is_exact=True)
 
     def largest_first(self) -> list[str]:
         """Return the workloads by the requests of a pod."""

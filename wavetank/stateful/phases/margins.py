@@ -32,16 +32,22 @@ MAX_TOLERATED_LAG = 60
 
 def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
     """Add the durations and the placement that a failure needs to its explanation."""
-    space, shrunk, outcome = test.setup().assumptions, failure.shrunk, test.failed_timeline
-    if space is None:
+    shrunk, outcome = failure.shrunk, test.failed_timeline
+    if test.setup().assumptions is None:
         return
     try:
         if outcome is not None and outcome.failure is failure.found:
             lines = failure_thresholds(failure.machine, outcome, wanted)
             add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
-        assumptions = shrunk.start if isinstance(shrunk.start, Assumptions) else LUCKIEST
-        add_section(shrunk.error, "Assumed", _assumed(space, assumptions, shrunk, test))
+        add_assumed(test, shrunk)
+
+
+def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
+    """Add the durations and the placement of a failure's run to its explanation."""
+    if (space := test.setup().assumptions) is not None:
+        assumptions = failure.start if isinstance(failure.start, Assumptions) else LUCKIEST
+        add_section(failure.error, "Assumed", _assumed(space, assumptions, failure, test))
 
 
 def _assumed(

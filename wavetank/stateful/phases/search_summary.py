@@ -42,8 +42,8 @@ def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
         scope.not_tried.append("other placements")
     elif space.worst.gaps:
         scope.not_tried.append(f"some placements, because {' and '.join(space.worst.gaps)}")
-    if space.worst.fixed_because:
-        scope.not_tried.append(f"other than packed placements, because {space.worst.fixed_because}")
+    if reason := space.worst.fixed_because:
+        scope.not_tried.append(f"placements other than packed ones, because {reason}")
     for assumptions, reason in order.not_converged.items():
         scope.not_tried.append(f"{_title(space, assumptions)}, because it {reason}")
     return scope

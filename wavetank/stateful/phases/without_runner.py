@@ -14,6 +14,7 @@ from hypothesis import settings
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.phases.assumptions import search_under_all_assumptions
 from wavetank.stateful.phases.context import CaseSource
+from wavetank.stateful.phases.margins import add_assumed
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.timelines import TimelineOutcome
@@ -53,5 +54,7 @@ def shrink_and_report(
     else:
         shrunk = shrink_failure(machine, found)
         attach_counterexample(machine, shrunk)
+        if machine._wavetank.case_opening is not None:  # the search has chosen the assumptions
+            add_assumed(test, shrunk)
     test.last_shrunk = None if is_final else (script, shrunk)
     return shrunk
