@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable
+from typing import Any, cast
 
 from attrs import astuple
 
@@ -35,9 +36,9 @@ def without_symmetric_targets(plane: ControlPlane, actions: list[Action]) -> lis
     classes = _node_classes(plane)
     for pod in pods:
         classes[key_of(pod)] = _role(pod), classes.get(pod.spec.node_name, pod.spec.node_name)
-    first: dict[Hashable, Action] = {}
+    first: dict[tuple[object, ...], Action] = {}
     for action in actions:
-        values = astuple(action, recurse=False)
+        values = astuple(cast(Any, action), recurse=False)
         targets = (classes.get(each, each) if isinstance(each, str) else each for each in values)
         first.setdefault((type(action), *targets), action)
     return list(first.values())

@@ -19,6 +19,7 @@ from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.search.timelines.disturbances import (
     is_unaffected_by_step,
     possible_disturbances,
@@ -250,8 +251,11 @@ def _timeline_variations(
         yield evolve(timeline, order=StepOrder(containers="stop first"))
     if timeline.disturbances:
         yield from (timeline.then(point, HealFaults()) for point in places.while_down)
-    # Without timely heartbeats, a kubelet that works last looks like a lost node.
-    is_timely = control_plane_of(subject.run.state).config.timely_heartbeats
-    for name in places.writers if len(places.writers) > 1 else ():
-        if is_timely or not name.startswith(KUBELET_PREFIX):
+    config = control_plane_of(subject.run.state).config
+    # With slow routing few orders are played, and a late proxy is the likeliest to lose requests.
+    proxies = [each for each in places.writers if each.startswith(KUBE_PROXY_PREFIX)]
+    names = dict.fromkeys((*(proxies[:1] if config.endpoint_lag else ()), *places.writers))
+    for name in names if len(names) > 1 else ():
+        # Without timely heartbeats, a kubelet that works last looks like a lost node.
+        if config.timely_heartbeats or not name.startswith(KUBELET_PREFIX):
             yield evolve(timeline, order=StepOrder(last=name))
