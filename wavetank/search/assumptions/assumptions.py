@@ -82,10 +82,12 @@ class Assumptions:
         return cls(longest, placement, FrozenMap(seconds), closes, FrozenMap(chosen))
 
     def simpler(self) -> Iterator[Assumptions]:
-        """Yield the assumptions with one of them left out."""
+        """Yield the assumptions with one of them left out, or all durations besides a placement."""
         if self.placement:
             yield evolve(self, placement="")
             yield from (evolve(self, placement=each) for each in with_fewer_moves(self.placement))
+            if len(self.longest) > 1:  # leaving them out one by one takes a warm-up for each
+                yield evolve(self, longest=())
         for name in dict.fromkeys(each.partition(" ")[0] for each in self.chosen):
             others = {k: n for k, n in self.chosen.items() if not k.startswith(f"{name} ")}
             yield evolve(self, chosen=FrozenMap(others))
