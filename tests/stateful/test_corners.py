@@ -3,9 +3,10 @@
 from itertools import product
 
 import pytest
-from hypothesis import Phase
+from hypothesis import Phase, given, settings
+from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
-from hypothesis.stateful import invariant, rule
+from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.traffic_apps import app as served_app
@@ -18,6 +19,7 @@ from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.drawn_assumptions import plainest
+from wavetank.stateful.statistics import pop_totals
 
 PROBED = '"web:v1", readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}'
 
@@ -185,3 +187,70 @@ def test_drawn_assumptions_shrink_to_the_fewest_and_shortest():
     start = Assumptions(placement="packed on node n1", chosen=FrozenMap(drawn))
     shrunk = plainest(start, lambda each: each.chosen.get("startup default/a", 0) >= 12)
     assert shrunk == Assumptions(chosen=FrozenMap({"startup default/a": 12}))
+
+
+@pytest.mark.slow
+def test_the_summary_names_only_what_was_varied(app):
+    class Placed(app(probed())):
+        user_operations, vary, max_disturbances = ["delete_pod"], ["placement"], 1
+        durations = {"web": {"startup": (3, 9)}}
+
+        @invariant()
+        def exists(self):
+            assert self.state.get("Deployment", "web")
+
+    summary = run_test(Placed, examples=6, stateful_step_count=2, is_verbose=False)
+    assert "with the usual placement" in summary and "with drawn placements" in summary
+    assert "shortest" not in summary and "slow" not in summary
+    assert "not tried: other durations; more than 1 disturbance in one run" in summary
+
+
+@pytest.fixture
+def claims_little(app):
+    class Web(app(deployment(replicas=1))):
+        @invariant()
+        def exists(self):
+            assert self.state.get("Deployment", "web")
+
+    return Web
+
+
+def test_an_instance_in_a_given_test_leaves_the_draws_to_that_test(claims_little):
+    @settings(deadline=None, database=None, derandomize=True)
+    @given(st.data())
+    def test(data):
+        claims_little()
+        assert data.draw(st.integers(1, 5)) < 3
+
+    with pytest.raises(AssertionError, match="3 < 3"):
+        test()
+    pop_totals()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_fair", [True, False])
+def test_timelines_replace_random_runs_only_under_fair_time(claims_little, monkeypatch, is_fair):
+    monkeypatch.setattr("wavetank.stateful.phases.assumptions.MIN_PAIRS", 0)
+
+    class Few(claims_little):
+        user_operations, vary, max_disturbances = ["delete_pod"], (), 1
+        fair_time, default_examples = is_fair, 10
+
+    runs = int(run_test(Few, examples=10).split()[2])
+    assert (runs < 10) == is_fair
+
+
+@pytest.mark.slow
+def test_run_state_machine_as_test_says_what_a_drawn_run_assumed(app):
+    class Avoids(app(deployment(replicas=1))):
+        user_operations, vary, max_disturbances = ["rollout_restart"], ["placement"], 1
+
+        @invariant()
+        def does_not_start_on_n3(self):
+            assert all("web-0" not in each.metadata.name for each in self.state.pods_on_node("n3"))
+
+    effort = {"database": None, "derandomize": True, "stateful_step_count": 1}
+    with pytest.raises(AssertionError) as caught:
+        run_state_machine_as_test(Avoids, settings=settings(Avoids.TestCase.settings, **effort))
+    pop_totals()
+    assert "moved to n3" in section(caught.value.wavetank_trace, "Assumed")

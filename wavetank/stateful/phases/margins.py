@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any
 
 from hypothesis import settings
@@ -16,6 +17,7 @@ from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.phases.context import CaseFailure, MachineTest
 from wavetank.stateful.phases.thresholds import (
+    failing_timeline_in_corners,
     failing_timeline_under,
     failure_thresholds,
     passes_up_to,
@@ -30,16 +32,22 @@ MAX_TOLERATED_LAG = 60
 
 def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
     """Add the durations and the placement that a failure needs to its explanation."""
-    space, shrunk, outcome = test.setup().assumptions, failure.shrunk, test.failed_timeline
-    if space is None:
+    shrunk, outcome = failure.shrunk, test.failed_timeline
+    if test.setup().assumptions is None:
         return
     try:
         if outcome is not None and outcome.failure is failure.found:
             lines = failure_thresholds(failure.machine, outcome, wanted)
             add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
-        assumptions = shrunk.start if isinstance(shrunk.start, Assumptions) else LUCKIEST
-        add_section(shrunk.error, "Assumed", _assumed(space, assumptions, shrunk, test))
+        add_assumed(test, shrunk)
+
+
+def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
+    """Add the durations and the placement of a failure's run to its explanation."""
+    if (space := test.setup().assumptions) is not None:
+        assumptions = failure.start if isinstance(failure.start, Assumptions) else LUCKIEST
+        add_section(failure.error, "Assumed", _assumed(space, assumptions, failure, test))
 
 
 def _assumed(
@@ -84,8 +92,10 @@ def _tolerated_lag(test: MachineTest, wanted: settings) -> Iterator[str]:
     tried = space.alternatives() or [LUCKIEST]
 
     def passes(lag: int) -> bool:
-        lagging = (with_seconds(each, ENDPOINTS, lag) for each in tried)
-        return not any(failing_timeline_under(machine, each, wanted) for each in lagging)
+        lagging = partial(with_seconds, duration=ENDPOINTS, seconds=lag)
+        if any(failing_timeline_under(machine, lagging(each), wanted) for each in tried):
+            return False
+        return failing_timeline_in_corners(machine, lagging, wanted) is None
 
     passed = max(space.assumed_seconds(tried[0])[ENDPOINTS].values())
     if passes(max(passed, MAX_TOLERATED_LAG)):
