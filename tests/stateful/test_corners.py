@@ -13,7 +13,7 @@ from tests.stateful.traffic_apps import app as served_app
 from tests.stateful.traffic_apps import write
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.search.assumptions.corners import further_corners, has_few_corners
+from wavetank.search.assumptions.corners import INNER_POINTS, further_corners, has_few_corners
 from wavetank.search.assumptions.durations import MAX_SECONDS
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
@@ -99,7 +99,7 @@ def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app,
     summary = run_test(Shop, stateful_step_count=20)
     is_single = [stage is SearchStage.SINGLES for stage, _ in stages]
     assert is_single == sorted(is_single, reverse=True) and not all(is_single)
-    assert len({each for stage, each in stages if not each.placement}) == 4
+    assert len({each for stage, each in stages if not each.placement}) == 4 + len(INNER_POINTS)
     assert "complete: all 2 single disturbances, in all 4 corners of the durations" in summary
 
 

@@ -42,9 +42,6 @@ REPLAYED_STEP_COST = 0.25
 STAGE_SHARES = {SearchStage.SINGLES: 6.0, SearchStage.VARIATIONS: 1.5, SearchStage.PAIRS: 2.0}
 """Each stage's step limit, as a multiple of the search's ``steps``."""
 
-MOVED_TO_PAIRS = 0.6
-"""The part of the limit for variations that pairs get, under all but the luckiest assumptions."""
-
 
 @define(eq=False)
 class _Task:
@@ -174,10 +171,6 @@ class TimelineSearch:
             for stage, share in STAGE_SHARES.items()
         }
         self._has_only_singles = not later_share
-        if assumptions != LUCKIEST:  # slow containers widen the races between two disturbances
-            moved = MOVED_TO_PAIRS * self._limits[SearchStage.VARIATIONS]
-            self._limits[SearchStage.VARIATIONS] -= moved
-            self._limits[SearchStage.PAIRS] += moved
         self.is_shareable, self._max_disturbances = is_shareable, max_disturbances
         self._random = None if is_shareable else Random(0)
         self._queue: list[_Entry] = []

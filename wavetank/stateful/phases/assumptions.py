@@ -68,7 +68,8 @@ def _search_one_cluster(machine: Any, wanted: settings) -> TimelineOutcome:
         _warn_if_ports_must_stay_open(machine, wanted)
         has_pairs = order.coverage()[LUCKIEST].played[SearchStage.PAIRS] >= MIN_PAIRS
         is_covered = has_pairs and runs_like_timelines(type(machine), setup)
-        machine._wavetank_test.has_searched_application = is_covered
+        # Timelines try only a few arguments of the user's rules.
+        machine._wavetank_test.has_searched_application = is_covered and not totals.calls
     return TimelineOutcome()
 
 
