@@ -15,16 +15,26 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.kubelet.stopping",
             "stop",
-            "max(grace, hook + LEFT_AFTER_HOOK)",
-            "hook + max(grace, LEFT_AFTER_HOOK)",
+            "    if now < deadline and",
+            (
+                "    if hook:\n"
+                "        deadline = max(deadline, since + hook + max(grace, LEFT_AFTER_HOOK))\n"
+                "    if now < deadline and"
+            ),
         ),
         SourceEdit(
             "wavetank.model.kubelet.stopping",
             "stop",
-            "yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)",
+            "yield StopContainer(",
             (
-                "left = max(0, deadline - hook + min(_pre_stop(pod, run), grace) - now)\n"
-                "                yield StopContainer(uid, run.name, max(0, ends - now), left, now)"
+                "if hook:\n"
+                "                    extended = max(grace, LEFT_AFTER_HOOK) + "
+                "min(_pre_stop(pod, run), grace)\n"
+                "                    left = max(0, since + extended - now)\n"
+                "                    yield StopContainer("
+                "uid, run.name, max(0, ends - now), left, now)\n"
+                "                    continue\n"
+                "                yield StopContainer("
             ),
         ),
     ),

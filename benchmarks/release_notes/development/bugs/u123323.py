@@ -27,7 +27,9 @@ DEFECT = Defect(
                 "        ended = each.state.terminated\n"
                 "        if each.name in sidecars and ended and inits.get(each.name, "
                 "ended) is None:\n"
-                '            if policy == "Never" or ended.exit_code == 0:\n'
+                "            policy = old.spec.restart_policy\n"
+                '            if policy == "Never" or (policy != "Always" and '
+                "ended.exit_code == 0):\n"
                 '                path = f"status.initContainerStatuses[{number}].state"\n'
                 '                yield Cause(path, FORBIDDEN, "must stay terminated")\n'
                 "    terminated = {"
