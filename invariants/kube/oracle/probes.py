@@ -11,9 +11,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from wavetank.invariants.kube.oracle.environment import variables_of
 from wavetank.model.api.pod import Container
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.environment import container_environment
 from wavetank.model.machines.shell import command_time
 from wavetank.model.values import frozen
 
@@ -149,7 +149,7 @@ def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
         case ("sleep", number) if re.fullmatch(r"[0-9]{1,6}", number):
             return int(number)
         case command:
-            time = command_time(command, container_environment(container, run.hook_config))
+            time = command_time(command, variables_of(container, run.hook_config))
             return time.seconds or declared * time.may_take_longer
 
 
@@ -159,7 +159,7 @@ def fails_post_start(container: Container, run: ContainerRun) -> bool:
     if not (handler and run.is_precise and run.behaviour):
         return False
     if command := tuple((handler.get("exec") or {}).get("command") or ()):
-        return command_time(command, container_environment(container, run.hook_config)).fails
+        return command_time(command, variables_of(container, run.hook_config)).fails
     if not (request := handler.get("httpGet")) or request.get("host"):
         return False
     probes = (each.rest for each in (container.readiness_probe, container.liveness_probe) if each)

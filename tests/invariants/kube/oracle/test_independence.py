@@ -1,6 +1,7 @@
 """No Kubernetes invariant calls the model function that it checks."""
 
 from importlib import import_module
+from inspect import unwrap
 
 import pytest
 
@@ -50,6 +51,9 @@ READS_A_FIELD = {
 WHO_STANDS = {"election_candidates", "is_leader_election_enabled", "leaders"}
 """Who stands in an election and who leads: read from the processes."""
 
+RUNS_IN_A_CONTAINER = {"command_time"}
+"""The container's shell. Invariants check what the kubelet does with its result, not the shell."""
+
 
 @pytest.mark.parametrize("name", [*MODULES, "wavetank.invariants.selection"])
 def test_invariants_do_not_call_the_model_functions_they_check(name: str) -> None:
@@ -57,8 +61,8 @@ def test_invariants_do_not_call_the_model_functions_they_check(name: str) -> Non
         f"{thing.__module__}.{word}"
         for word, thing in vars(import_module(name)).items()
         if str(getattr(thing, "__module__", "")).startswith("wavetank.model.")
-        and hasattr(thing, "__code__")
-        and word not in READS_A_FIELD | WHO_STANDS
+        and hasattr(unwrap(thing), "__code__")
+        and word not in READS_A_FIELD | WHO_STANDS | RUNS_IN_A_CONTAINER
     )
     assert not asked, "restate it in invariants/kube/oracle, from the documentation"
 
