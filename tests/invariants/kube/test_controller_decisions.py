@@ -100,7 +100,7 @@ def service_endpoints_scenario() -> ControllerDriver:
     """One of them is on its way out."""
     controller, going = ControllerDriver(endpoint_slices.ENDPOINT_SLICE_CONTROLLER), endpoint(2)
     going = evolve(going, metadata=evolve(going.metadata, deletion_timestamp=9))
-    controller.sees(WEB, endpoint(1), going)
+    controller.sees(example_node("n1", "zone-a"), WEB, endpoint(1), going)
     controller.works()
     return controller
 

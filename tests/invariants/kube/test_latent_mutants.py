@@ -120,6 +120,6 @@ def test_failure_is_injected_into_a_one_time_read(monkeypatch) -> None:
     assert broken() == set()
     monkeypatch.setattr(
         "wavetank.model.kubelet.references.ResolvedReferences",
-        lambda read, *why: ResolvedReferences(read),
+        lambda read, *why, **data: ResolvedReferences(read, **data),
     )
     assert broken() == {name}

@@ -42,6 +42,8 @@ constant:
      Container.terminationMessagePath, Container.terminationMessagePolicy, PodSpec.dnsPolicy]
   The source names it only to forbid it in an ephemeral container: [Container.restartPolicyRules]
   Only the modules above act on it: [ClusterRole.rules, Role.rules, NetworkPolicy.spec]
+  It changes only the variables of a hook's command, and generated hooks use none: [EnvFromSource.prefix]
+  Generated autoscalers keep the default, around which their loads are chosen: [HPAScalingRules.tolerance]
   It refers to a device: [ResourceRequirements.claims]
   Only a PersistentVolume's source of this name is read: [Volume.azureFile, Volume.cephfs, Volume.glusterfs, Volume.nfs]
   The scheduler reads readOnly and pool only for a pod's inline GCE, EBS, iSCSI and RBD disks:
@@ -92,6 +94,9 @@ keys:  # well-known labels, annotations, taints and finalizers that no manifest 
      kubernetes.io/pv-protection, kubernetes.io/pvc-protection, pv.kubernetes.io/bind-completed]
   Admission writes it, and nothing reads it: [kubernetes.io/limit-ranger]
   Only a real binder writes it, for the simulated provisioner: [volume.kubernetes.io/storage-provisioner]
+  Automatic topology hints come from users' manifests, and only they read the role of a node:
+    [node-role.kubernetes.io/control-plane, node-role.kubernetes.io/master,
+     service.kubernetes.io/topology-aware-hints, service.kubernetes.io/topology-mode]
   Only a query reads it, and no controller: [node.kubernetes.io/exclude-from-external-load-balancers]
 
 variations:  # those that change no initial object
