@@ -104,9 +104,11 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     modules = (
         *("compat", "compat.imports", "compat.members"),
         *("core", "core.support", "core.support.deprecation"),
-        *("core.support.errors", "core.support.fix_limit"),
-        *("core.support.jobs", "core.support.model_checks", "core.support.status_line"),
-        *("plugin", "plugin.plugin", "plugin.progress", "plugin.trace_files"),
+        *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
+        *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),
+        *("core.support.model_checks", "core.support.safe_text", "core.support.status_line"),
+        *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
+        *("plugin.safe_reports", "plugin.trace_files"),
         *("search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]

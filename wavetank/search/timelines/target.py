@@ -10,7 +10,6 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.interface import Action
@@ -130,10 +129,8 @@ class TimelineTarget:
         """Record that the timeline's last actions are those of another, and were not taken."""
 
     def may_be_disturbed(self) -> bool:
-        """Return whether the limits of the run allow a further disturbance."""
-        state = self.run.state
-        may_operate = control_plane_of(state).user_operations_left > 0
-        return any(rule.allowed(state) for rule in self.rules if rule.fault or may_operate)
+        """Return False if the limits of the run certainly allow no further disturbance."""
+        return True
 
     def waits_until(self) -> int:
         """Return the time until which the run must go on to decide its deadlines; 0 for none."""

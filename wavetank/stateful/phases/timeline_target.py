@@ -150,7 +150,10 @@ class MachineTimelineTarget(TimelineTarget):
         self._execution.skipped_actions = actions
 
     def may_be_disturbed(self) -> bool:
-        return bool(self._definitions.rules) or super().may_be_disturbed()
+        state = self.run.state
+        may_operate = control_plane_of(state).user_operations_left > 0
+        rows = (row for row in self.rules if row.fault or may_operate)
+        return bool(self._definitions.rules) or any(row.allowed(state) for row in rows)
 
     def waits_until(self) -> int:
         return max(super().waits_until(), self._execution.own_invariants.last_deadline())
