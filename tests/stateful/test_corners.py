@@ -11,12 +11,15 @@ from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.traffic_apps import app as served_app
 from tests.stateful.traffic_apps import write
+from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.corners import INNER_POINTS, further_corners, has_few_corners
 from wavetank.search.assumptions.durations import MAX_SECONDS
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
+from wavetank.stateful.execution.script_replay import new_template_machine, rerun_script
+from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.phases.drawn_assumptions import plainest
 from wavetank.stateful.statistics import pop_totals
@@ -254,3 +257,20 @@ def test_run_state_machine_as_test_says_what_a_drawn_run_assumed(app):
         run_state_machine_as_test(Avoids, settings=settings(Avoids.TestCase.settings, **effort))
     pop_totals()
     assert "moved to n3" in section(caught.value.wavetank_trace, "Assumed")
+
+
+@pytest.mark.slow
+def test_a_run_with_drawn_durations_plays_out_at_its_end(app):
+    class Replaced(app(probed(replicas=1))):
+        @invariant()
+        @within_seconds(10)
+        def serves(self):
+            assert self.state.serving_pods("web")
+
+    def failure_with(seconds):
+        start = Assumptions(chosen=FrozenMap({"startup default/web": seconds}))
+        script = MachineScript((DeletePod("default/web-0-1"),), True, start, fair_time=True)
+        return rerun_script(new_template_machine(Replaced), script)
+
+    Replaced.user_operations = ["delete_pod"]
+    assert failure_with(5) is None and failure_with(20).name == "serves"

@@ -68,7 +68,7 @@ def test_the_search_and_shrinking_run_outside_hypothesis_cases(fragile):
             callers.append({each.function for each in inspect.stack(0)})
 
     failure_of(with_runner, Watched)
-    phases = ("search_timelines", "run_state_machine", "shrink_failure")
+    phases = ("search_timelines_of_class", "run_state_machine", "shrink_failure")
     order = [[name for name in phases if name in each] for each in callers]
     assert list(dict.fromkeys(map(tuple, filter(None, order)))) == [(each,) for each in phases]
 

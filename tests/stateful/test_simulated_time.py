@@ -128,7 +128,7 @@ def test_an_outage_that_ends_in_time_passes(app):
       tolerations:
       - {operator: Exists, effect: NoExecute, tolerationSeconds: 20}"""
     machine = outage_deadline_machine(app(deployment(replicas=1, pod=toleration)))
-    machine.durations = {"startup": (0, 10)}
+    machine.durations = {"startup": (0, 6)}  # and up to 4 s to create the container
     assert "all 3 single disturbances" in run_test(machine, examples=5, stateful_step_count=10)
 
 

@@ -82,6 +82,7 @@ def test_a_drain_and_a_crash_are_paired(app):
         faults = {"crash_node": 1}
         user_operations = ["drain"]
         max_user_operations = 1
+        vary = ()  # from a packed placement, the crash alone is enough
 
         @invariant()
         def two_are_ready(self):

@@ -316,7 +316,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
 
     def show(text):
         shown.append(text)
-        if len(accepted) >= 2:
+        if accepted and "2 workers" in text:
             signal.raise_signal(number)
 
     with showing_test_progress(lambda: nullcontext(show)), pytest.raises(KeyboardInterrupt) as stop:

@@ -75,7 +75,7 @@ class MachineTotals:
     - ``notes``: what was generated for the manifests, or left out of them.
     - ``refinement``: the runs that refinement checks covered, and those they did not.
     - ``timelines``: what the systematic search covered, once it has ended without a failure.
-    - ``reduction``: the lines that say which part of the cluster it searched.
+    - ``reduction``: the lines that say which part of the cluster it searched, and how packed.
     - ``scope``: the short summary, if the timelines have varied durations or placements.
     - ``assumptions``: the lines that say which of those were tried.
     - ``drawn_runs``: the random runs for which Hypothesis has drawn them.

@@ -11,6 +11,7 @@ from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.kube.oracle.convergence import rounds_for_slow_containers
 from wavetank.model.interface import Action
+from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.execution.application_recovery import check_recovered, play_out_recovery
 from wavetank.stateful.execution.execution import Execution, RunMode, RunPhase
 from wavetank.stateful.execution.scripts import EntryActionSpan
@@ -33,6 +34,10 @@ def end_run(execution: Execution[Any], *, has_played_out: bool = False) -> None:
         if not has_played_out:
             finished = _recover_application(execution, finished)
         check_recovered(execution, steps, entries)
+    elif isinstance(start := execution.start, Assumptions) and not (
+        start.longest or has_played_out
+    ):
+        finished = _recover_application(execution, finished)  # a run with drawn assumptions
     execution.running = ""
     if execution.definitions.kind is MachineKind.ANY_MODEL:
         if execution.mode is RunMode.LIVE:

@@ -188,7 +188,7 @@ def add_packing_to_summary(test: MachineTest) -> None:
     if test.selections:
         totals = totals_of(test.machine, test.setup())
         if totals.timelines is not None:
-            totals.assumptions += tuple(_describe_packing(test))
+            totals.reduction += tuple(_describe_packing(test))
 
 
 def _describe_packing(test: MachineTest) -> Iterator[str]:
