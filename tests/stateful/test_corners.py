@@ -11,6 +11,7 @@ from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.traffic_apps import app as served_app
 from tests.stateful.traffic_apps import write
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
@@ -262,6 +263,8 @@ def test_run_state_machine_as_test_says_what_a_drawn_run_assumed(app):
 @pytest.mark.slow
 def test_a_run_with_drawn_durations_plays_out_at_its_end(app):
     class Replaced(app(probed(replicas=1))):
+        user_operations = ["delete_pod"]
+
         @invariant()
         @within_seconds(10)
         def serves(self):
@@ -269,8 +272,8 @@ def test_a_run_with_drawn_durations_plays_out_at_its_end(app):
 
     def failure_with(seconds):
         start = Assumptions(chosen=FrozenMap({"startup default/web": seconds}))
-        script = MachineScript((DeletePod("default/web-0-1"),), True, start, fair_time=True)
-        return rerun_script(new_template_machine(Replaced), script)
+        machine = new_template_machine(Replaced)
+        deletion = DeletePod(key_of(machine.state.pods_of("web")[0]))
+        return rerun_script(machine, MachineScript((deletion,), True, start, fair_time=True))
 
-    Replaced.user_operations = ["delete_pod"]
     assert failure_with(5) is None and failure_with(20).name == "serves"
