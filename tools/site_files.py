@@ -16,6 +16,8 @@ PUBLISHED = (
     *(
         "tests/selftest/conformance/recorded/README.md",
         "tests/selftest/conformance/recorded/known_differences.yaml",
+        "tests/real_nodes/known_differences.yaml",
+        "tests/real_nodes/recorded/basics.yaml",
     ),
 )
 
