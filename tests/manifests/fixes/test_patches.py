@@ -8,7 +8,7 @@ import yaml
 
 from wavetank.manifests import read_manifests
 from wavetank.manifests.fixes.edits import Edit
-from wavetank.manifests.fixes.patches import build_patch
+from wavetank.manifests.fixes.patches import Patch, build_patch
 from wavetank.manifests.overlay import reading_through
 
 WEB = "Deployment default/web"
@@ -144,3 +144,8 @@ def test_without_a_clean_diff_the_object_is_given_and_tried(tmp_path, name, text
     assert_is_edited(tried)
     (tmp_path / name).write_text("\n".join(lines))
     assert read_manifests([name]).objects == tried.objects
+
+
+def test_a_patch_of_texts_alone_has_their_diff(tmp_path):
+    texts = {str(tmp_path / "web.yaml"): (BLOCK, BLOCK.replace("replicas: 2", "replicas: 3"))}
+    assert "+  replicas: 3  # for now" in list(Patch(texts, ()).lines())

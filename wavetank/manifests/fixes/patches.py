@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import yaml
-from attrs import frozen
+from attrs import field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.log_commands import escape_log_commands
@@ -62,8 +62,15 @@ class Patch:
 
     texts: dict[str, tuple[str, str]]
     objects: tuple[ChangedObject, ...]
-    hunks: dict[str, list[str]]
-    edits: tuple[ObjectEdit, ...]
+    hunks: dict[str, list[str]] = field()
+    edits: tuple[ObjectEdit, ...] = ()
+
+    @hunks.default
+    def _hunks_of_texts(self) -> dict[str, list[str]]:
+        return {
+            file: format_hunks(old, new, secret_lines(old, list(split_documents(file, old)))) or []
+            for file, (old, new) in self.texts.items()
+        }
 
     def overlay(self) -> Overlay:
         """Return what the readers would see if the patch were applied."""

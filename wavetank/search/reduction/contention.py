@@ -33,6 +33,9 @@ HOSTNAME_LABEL = "kubernetes.io/hostname"
 MIN_SCHEDULE_SECONDS = 60
 """The shortest interval of a cron schedule."""
 
+DEFAULT_LONGEST_RUN = 900
+"""The seconds that a Job is taken to run at most, if the caller does not know."""
+
 _ABOVE_ALL_CLASSES = 2**31
 _NODE_POOL_OPERATIONS = ("replace_node", "upgrade_nodes", "delete_node")
 
@@ -65,7 +68,11 @@ class Room:
     """
 
     def __init__(
-        self, graph: DependencyGraph, disturbances: int, reads: ClaimReads, longest_run: int
+        self,
+        graph: DependencyGraph,
+        disturbances: int,
+        reads: ClaimReads,
+        longest_run: int = DEFAULT_LONGEST_RUN,
     ) -> None:
         self._graph, self._config, self._longest_run = graph, graph.plane.config, longest_run
         self._disturbances, self._replicas = disturbances, reads.replicas

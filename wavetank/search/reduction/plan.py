@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.search.reduction.contention import Contention, Room
+from wavetank.search.reduction.contention import DEFAULT_LONGEST_RUN, Contention, Room
 from wavetank.search.reduction.dependencies import DependencyGraph, Unit
 from wavetank.search.reduction.reads import ClaimReads
 from wavetank.search.reduction.slicing import representative_nodes
@@ -58,7 +58,10 @@ class SlicePlan:
 
 
 def plan_slice(
-    graph: DependencyGraph, reads: ClaimReads, disturbances: int, longest_run: int
+    graph: DependencyGraph,
+    reads: ClaimReads,
+    disturbances: int,
+    longest_run: int = DEFAULT_LONGEST_RUN,
 ) -> SlicePlan:
     """Return the slice for claims with these reads, and timelines of so many disturbances.
 

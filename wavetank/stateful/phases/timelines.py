@@ -107,7 +107,7 @@ def play_search(machine: Any, search: TimelineSearch, is_counted: bool = True) -
             outcome = _play_until_failure(machine, search, shared, is_counted)
     finally:
         if is_counted and outcome.failing_timeline is None:
-            record_covered(title_of(search), lambda: search.coverage().describe_progress())
+            record_covered(lambda: search.coverage().describe_progress(), title_of(search))
     return outcome
 
 

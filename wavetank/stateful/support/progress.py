@@ -72,7 +72,7 @@ def show_progress(describe: Callable[[], str]) -> None:
         progress.show(describe)
 
 
-def record_covered(part: str, describe: Callable[[], str]) -> None:
+def record_covered(describe: Callable[[], str], part: str = "covered") -> None:
     """Keep a line on a part of the running test that has ended or was cut short."""
     if (progress := _PROGRESS.get()) is not None:
         progress.covered[part] = describe()
