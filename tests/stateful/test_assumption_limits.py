@@ -138,6 +138,6 @@ def test_a_claim_in_a_plain_test_says_that_it_assumes_no_lag(tank_simulation, ap
     manifests = app(web(), SERVICE).manifests
     with pytest.warns(UserWarning, match="a missing preStop hook or readiness probe") as caught:
         tank_simulation(manifests).claim(requests_succeed("web"))
-    assert caught[0].filename == __file__
-    with warnings.catch_warnings(action="error"):
+    assert caught.pop(UserWarning).filename == __file__
+    with warnings.catch_warnings(action="error", category=UserWarning):
         tank_simulation(manifests, durations={"endpoints": 0}).claim(requests_succeed("web"))
