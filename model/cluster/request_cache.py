@@ -1,7 +1,7 @@
 """Keeps the results of ``failing_requests``, which a claim asks for after every step.
 
 Most steps change nothing that requests depend on, and most runs begin with the states of another.
-``request_changes.py`` tells the Services apart, which pays only for a claim about many of them.
+``request_changes.py`` distinguishes the Services, which pays only for a claim about many of them.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Models ``trafficdist`` and ``topologycache`` of ``staging/src/k8s.io/endpointslice``. Only ready
 endpoints get hints. With the annotation, which takes precedence, each zone gets endpoints in
 proportion to its CPU. Upstream keeps such hints while they are balanced enough, and lends any of a
-zone's endpoints to another zone; here each sync allocates them anew, and lends the first.
+zone's endpoints to another zone; here each sync allocates them again, and lends the first.
 """
 
 from __future__ import annotations

@@ -193,7 +193,7 @@ def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:
             # Resync: no event follows if the mirror pod could not be replaced.
             return Reconciled(SYNC_FREQUENCY_SECONDS)
         return result
-    later = None  # a removed pod may still be stopping beside its namesake
+    later = None  # a removed pod may still be stopping beside a pod of the same name
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
             later = _sooner(later, (yield from terminate_removed_pod(sandbox, view.now)))

@@ -88,7 +88,7 @@ def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
 
 
 def _read_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
-    """Yield a gap if the user's code has not looked at the cluster since it was first disturbed."""
+    """Yield a gap if the user's code has not read the cluster since it was first disturbed."""
     run, machine = execution.run, execution.machine
     is_judged = getattr(machine, "manifests", None) or execution.own_invariants.invariants
     if not is_judged or machine.defect or any(map(is_user_declared, run.checker.invariants)):

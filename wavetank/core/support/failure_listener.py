@@ -1,4 +1,4 @@
-"""Tells the test runner of a failure, or of an interrupt, while the failed test is still working.
+"""Reports a failure or an interrupt to the test runner, while the failed test is still working.
 
 A failed test goes on to find margins, further failures and a fix. The pytest plugin listens, so
 that the failure is not lost meanwhile. It imports this module in every run.
@@ -45,6 +45,6 @@ def announce_failure(trace: Trace | None) -> None:
 
 
 def announce_interrupt() -> None:
-    """Tell the listener, if there is one, that an interrupt was caught."""
+    """Report to the listener, if there is one, that an interrupt was caught."""
     if (listener := _LISTENER.get()) is not None:
         listener.on_interrupt()

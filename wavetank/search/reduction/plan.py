@@ -63,7 +63,7 @@ def plan_slice(
     disturbances: int,
     longest_run: int = DEFAULT_LONGEST_RUN,
 ) -> SlicePlan:
-    """Return the slice for claims with these reads, and timelines of so many disturbances.
+    """Return the slice for claims with these reads, and this number of disturbances.
 
     ``longest_run`` is the most seconds that a Job runs.
     """

@@ -185,7 +185,7 @@ class TimelineSearch:
         self._add_openings([()])
 
     def continue_until(self, last_stage: SearchStage, steps: float = inf) -> Self:
-        """Let iteration pause after a stage, or after so many further steps."""
+        """Let iteration pause after a stage, or after this number of further steps."""
         self._last_stage, self._pause_at = last_stage, self.spent + steps
         return self
 

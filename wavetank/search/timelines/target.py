@@ -122,7 +122,7 @@ class TimelineTarget:
         return None
 
     def has_symmetric_claims(self) -> bool:
-        """Return whether the checks certainly cannot tell equal nodes or pods apart."""
+        """Return whether the checks certainly cannot distinguish equal nodes or pods."""
         return False
 
     def count_skipped(self, actions: int) -> None:

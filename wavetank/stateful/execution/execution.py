@@ -155,7 +155,7 @@ class Execution(Generic[W]):
     - ``unrecovered``: what had not converged at the end, if the built-in invariants are deferred.
     - ``built_in_attributes``: the machine's attributes that are not the user's.
     - ``steps_before_claim``: the length of the run at the last ``claim``, or end of ``unchecked``.
-    - ``steps_before_read``: its length when the user's code last looked at the cluster.
+    - ``steps_before_read``: its length when the user's code last read the cluster.
     - ``skipped_actions``: the length of a timeline after the explored state in which it ended.
     - ``gaps``: the user's calls that had no effect, and those that had one.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
@@ -318,7 +318,7 @@ class Execution(Generic[W]):
         return self.phase is RunPhase.IN_RULE or self.phase >= RunPhase.TEARDOWN
 
     def note_read(self) -> None:
-        """Record that the user's code looks at the present state."""
+        """Record that the user's code reads the present state."""
         self.steps_before_read = len(self.run.actions)
 
     def needs_whole_cluster(self, reason: str) -> None:

@@ -41,7 +41,7 @@ _IDENTIFYING_NAMES = frozenset(
         *("key_of", "str", "repr", "next", "pop", "zip", "enumerate", "islice", "itemgetter"),
     )
 ).difference(_COUNTING_NAMES, dir(object))
-"""The names by which code can tell equal nodes or pods apart. Counting pods needs none."""
+"""The names by which code can distinguish equal nodes or pods. Counting pods needs none."""
 
 
 class ClaimState:

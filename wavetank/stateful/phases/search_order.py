@@ -76,7 +76,7 @@ class SearchOrder:
         return {key: each.coverage() for key, each in self._searches.items()} | self._ended
 
     def _main_assumptions(self) -> Iterator[Assumptions]:
-        """The placements take time to compute, so they are asked for last."""
+        """The placements take time to compute, so they come last."""
         yield LUCKIEST
         if self._space is not None:
             yield from self._space.timings()

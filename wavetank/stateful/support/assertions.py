@@ -1,4 +1,4 @@
-"""Tells whether a call of a user's invariant has reached an assertion."""
+"""Reports whether a call of a user's invariant has reached an assertion."""
 
 from __future__ import annotations
 
