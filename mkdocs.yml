@@ -80,6 +80,7 @@ nav:
       - docs/reference/cli.md
       - docs/reference/api.md
       - docs/inputs.md
+      - docs/reference/compatibility.md
       - docs/reference/machines.md
       - docs/reference/faults.md
       - docs/reference/request-rules.md
