@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 
@@ -25,12 +25,11 @@ def add_bare_pod(
 
 def add_pod_operations(draft: ClusterDraft) -> None:
     """Let users remove finalizers, annotate pods, evict them and shorten their grace period."""
-    draft.extend(
-        "patches",
-        ObjectPatch("Pod", ALL_PODS_PATTERN, {"metadata": {"finalizers": None}}),
-        ObjectPatch(
-            "Pod", ALL_PODS_PATTERN, {"metadata": {"annotations": {"example.com/note": "1"}}}
-        ),
+    draft.allow_patches(
+        "Pod",
+        ALL_PODS_PATTERN,
+        {"metadata": {"finalizers": None}},
+        {"metadata": {"annotations": {"example.com/note": "1"}}},
     )
     draft.extend(
         "deletions",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 from wavetank.search.generation.pods import plain_pod_spec
@@ -46,18 +46,18 @@ def add_bound_pod(
 def allow_finalizer_removal(draft: ClusterDraft, kind: str, pattern: str) -> None:
     """Let users remove their own finalizer, and no other, from the matching objects."""
     release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
-    draft.extend("patches", ObjectPatch(kind, pattern, release, "strategic"))
+    draft.allow_patches(kind, pattern, release, type="strategic")
 
 
 def allow_scaling(draft: ClusterDraft, kind: str, pattern: str, *counts: int) -> None:
     """Let users patch the replicas of the matching objects to each of these counts."""
     scales = ({"spec": {"replicas": count}} for count in counts)
-    draft.extend("patches", *(ObjectPatch(kind, pattern, each) for each in scales))
+    draft.allow_patches(kind, pattern, *scales)
 
 
 def allow_pod_changes(draft: ClusterDraft) -> None:
     """Let users relabel pods, release them and delete them by force."""
     labels = ({"metadata": {"labels": {"app": app}}} for app in ("db", "web"))
-    draft.extend("patches", *(ObjectPatch("Pod", "default/*", each) for each in labels))
+    draft.allow_patches("Pod", "default/*", *labels)
     allow_finalizer_removal(draft, "Pod", "default/*")
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", grace=0))

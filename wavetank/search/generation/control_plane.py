@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG, FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.choices import Choices, Recipe
 from wavetank.search.generation.draft import ClusterDraft, manifest_identity
@@ -48,7 +47,6 @@ def add_control_plane(choices: Choices, draft: ClusterDraft) -> None:
     if workloads and (patch_type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
         for kind, namespace, name in workloads:
             bodies = ({"spec": {"replicas": count}} for count in (1, 3))
-            key = f"{namespace}/{name}"
-            draft.extend(
-                "patches", *(ObjectPatch(kind, key, e, patch_type, "scale") for e in bodies)
+            draft.allow_patches(
+                kind, f"{namespace}/{name}", *bodies, type=patch_type, subresource="scale"
             )

@@ -11,6 +11,7 @@ from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, KUBE, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.fault_impact import Target, limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -145,6 +146,12 @@ class ClusterDraft:
     def extend(self, setting: str, *values: Any) -> None:
         """Add values to a field of ``KubeConfig`` that is a tuple, such as ``patches``."""
         self.settings[setting] = tuple(dict.fromkeys((*self.settings.get(setting, ()), *values)))
+
+    def allow_patches(
+        self, kind: str, pattern: str, *bodies: Any, type: str = "merge", subresource: str = ""
+    ) -> None:
+        """Let users send each of these patches to the objects whose keys match ``pattern``."""
+        self.extend("patches", *(ObjectPatch(kind, pattern, b, type, subresource) for b in bodies))
 
     def to_config(self) -> KubeConfig:
         """Return the configuration."""

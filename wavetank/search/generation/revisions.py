@@ -5,7 +5,7 @@ from __future__ import annotations
 from copy import deepcopy
 
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.revisions import (
     REVISION_HASH_LABEL,
     hash_controller_revision,
@@ -32,7 +32,7 @@ def revisioned_workload_spec(choices: Choices, draft: ClusterDraft) -> Manifest:
         metadata["annotations"] = {"example.com/note": note}
     if choices.flag("finalizer", 12):
         metadata["finalizers"] = [HOLD_FINALIZER]
-        draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}))
+        draft.allow_patches("Pod", "default/*", {"metadata": {"finalizers": None}})
     selector: Manifest = {"matchLabels": dict(LABELS)}
     if choices.flag("matchExpressions", 8):
         selector = {"matchExpressions": [{"key": "app", "operator": "In", "values": ["web"]}]}
@@ -77,33 +77,35 @@ def add_old_revisions(choices: Choices, draft: ClusterDraft, owner: Manifest) ->
             revision=number,
         )
     draft.extend("deletions", ObjectDeletion("ControllerRevision", "default/*"))
-    draft.extend("patches", *_ownership_patches("ControllerRevision"))
+    _allow_ownership_changes(draft, "ControllerRevision")
 
 
 def allow_pod_failures(draft: ClusterDraft) -> None:
     """Let users make a pod fail, hold it with a finalizer, and delete it by force."""
-    draft.extend(
-        "patches",
-        ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}),
-        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": [HOLD_FINALIZER]}}),
-        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}),
+    draft.allow_patches(
+        "Pod",
+        "default/*",
+        {"spec": {"activeDeadlineSeconds": 1}},
+        {"metadata": {"finalizers": [HOLD_FINALIZER]}},
+        {"metadata": {"finalizers": None}},
     )
     draft.emphasis["time"] = 2
 
 
 def allow_pod_relabelling(draft: ClusterDraft) -> None:
     """Let users orphan a pod, and move it out of the selector and back."""
-    draft.extend("patches", *_ownership_patches("Pod"))
+    _allow_ownership_changes(draft, "Pod")
     draft.emphasis["delete_with"] = 3
 
 
-def _ownership_patches(kind: str) -> list[ObjectPatch]:
-    changes: list[Manifest] = [
-        {"labels": {"app": None}},
-        {"labels": LABELS},
-        {"ownerReferences": None},
-    ]
-    return [ObjectPatch(kind, "default/*", {"metadata": each}) for each in changes]
+def _allow_ownership_changes(draft: ClusterDraft, kind: str) -> None:
+    draft.allow_patches(
+        kind,
+        "default/*",
+        {"metadata": {"labels": {"app": None}}},
+        {"metadata": {"labels": LABELS}},
+        {"metadata": {"ownerReferences": None}},
+    )
 
 
 def add_copy_in_other_namespace(draft: ClusterDraft, owner: Manifest) -> None:

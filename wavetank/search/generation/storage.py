@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
 from wavetank.search.generation.nodes import HOSTNAME_LABEL, ZONE_LABEL
@@ -81,8 +80,7 @@ def add_storage(choices: Choices, draft: ClusterDraft, volumes: tuple[int, ...] 
     in_zone_b = [{"matchLabelExpressions": [{"key": ZONE_LABEL, "values": ["zone-b"]}]}]
     expands = any(volumes) and choices.flag("expands", 5)
     if expands:
-        growth = ObjectPatch("PersistentVolumeClaim", "default/*", CLAIM_TRAITS["large"])
-        draft.extend("patches", growth)
+        draft.allow_patches("PersistentVolumeClaim", "default/*", CLAIM_TRAITS["large"])
     draft.add(
         "StorageClass",
         STORAGE_CLASS_NAME,

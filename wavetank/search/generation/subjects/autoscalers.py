@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.controllers.autoscaling.metrics import (
     LOAD_ANNOTATION_PREFIX,
     USAGE_ANNOTATION_PREFIX,
@@ -117,7 +116,7 @@ def _add_loads(
             ]
         for kind, pattern, prefix, amount in changes:
             body = {"metadata": {"annotations": {prefix + name: _format_quantity(name, amount)}}}
-            draft.extend("patches", ObjectPatch(kind, pattern, body))
+            draft.allow_patches(kind, pattern, body)
 
 
 def add_autoscaled_workload(choices: Choices, draft: ClusterDraft, *types: str | None) -> Manifest:
@@ -138,7 +137,7 @@ def add_autoscaled_workload(choices: Choices, draft: ClusterDraft, *types: str |
     scaler = draft.add("HorizontalPodAutoscaler", "web", spec=spec)
     _add_loads(choices, draft, target, scaler, dict.fromkeys(_METRIC_NAMES[t] for t in types if t))
     allow_scaling(draft, kind, "default/web", 0, 1, 4)
-    draft.extend("patches", ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}))
+    draft.allow_patches("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}})
     add_controller_settings(choices, draft)
     draft.settings["begins"] = START_TIME
     draft.emphasis |= {"time": 4, "patch_object": 2, "lose_readiness": 2}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.model.api.times import parse_time
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
@@ -36,8 +36,9 @@ def _add_cron_job(choices: Choices, draft: ClusterDraft, spec: Manifest, job: Ma
         "failedJobsHistoryLimit": choices.pick("failures", None, 0, 2),
     }
     metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
-    suspensions = ({"spec": {"suspend": each}} for each in (True, False))
-    draft.extend("patches", *(ObjectPatch("CronJob", "default/tick", each) for each in suspensions))
+    draft.allow_patches(
+        "CronJob", "default/tick", {"spec": {"suspend": True}}, {"spec": {"suspend": False}}
+    )
     draft.extend("deletions", ObjectDeletion("Job", "default/*", "Background"))
     draft.emphasis["time"] = 4
     return draft.add("CronJob", "tick", metadata=metadata, spec=spec)
@@ -82,7 +83,9 @@ def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
             draft.add("CronJob", "tick", metadata={"namespace": "other"}, spec=cron["spec"])
         case "quota":
             draft.add("ResourceQuota", "quota", spec={"hard": {"count/jobs.batch": "1"}})
-    changes: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "Job",
+        "default/*",
         {"spec": {"completions": 0}},
         {"spec": {"activeDeadlineSeconds": 1}},
         {"spec": {"suspend": True}},
@@ -91,7 +94,6 @@ def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
         {"metadata": {"finalizers": [HOLD_FINALIZER]}},
         {"metadata": {"finalizers": None}},
     )
-    draft.extend("patches", *(ObjectPatch("Job", "default/*", each) for each in changes))
     draft.settings["begins"] = START_TIME
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from wavetank.model.api.selectors import Taint
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes, node_manifest
@@ -103,7 +102,7 @@ def daemon_set_nodes(choices: Choices, draft: ClusterDraft) -> None:
     if nodes.flag("tainted", 4):
         draft.nodes[-1]["spec"]["taints"] = [{"key": k, "effect": e} for k, e in taints]
     for pool in (None, "web"):
-        draft.extend("patches", ObjectPatch("Node", "n*", {"metadata": {"labels": {"pool": pool}}}))
+        draft.allow_patches("Node", "n*", {"metadata": {"labels": {"pool": pool}}})
     if choices.flag("podCollector", 4):
         draft.controllers.add("pod-garbage-collector")
     if choices.flag("failures", 5):

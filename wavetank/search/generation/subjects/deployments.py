@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.deployment_conditions import NO_PROGRESS_DEADLINE
 from wavetank.model.controllers.new_replica_set import (
     DESIRED_REPLICAS_ANNOTATION,
@@ -61,20 +61,23 @@ def add_deployment(
 def _add_rollout_commands(draft: ClusterDraft) -> None:
     """Let users pause, resume, restart and annotate a rollout."""
     restarted = {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": "now"}}}
-    bodies: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "Deployment",
+        "default/web",
         {"spec": {"paused": True}},
         {"spec": {"paused": False}},
         {"spec": {"template": restarted}},
         {"metadata": {"annotations": {CHANGE_CAUSE: "hotfix"}}},
     )
-    draft.extend("patches", *(ObjectPatch("Deployment", "default/web", each) for each in bodies))
     draft.emphasis |= {"roll_out": 3, "scale": 2, "roll_back": 2}
 
 
 def _add_replica_set_edits(draft: ClusterDraft) -> None:
     """Let users scale, relabel, orphan and delete the ReplicaSets of a Deployment."""
     add_metadata_patches(draft, "ReplicaSet", "default/*")
-    bodies: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "ReplicaSet",
+        "default/*",
         {"spec": {"replicas": 0}},
         {"spec": {"replicas": 3}},
         {
@@ -83,7 +86,6 @@ def _add_replica_set_edits(draft: ClusterDraft) -> None:
             }
         },
     )
-    draft.extend("patches", *(ObjectPatch("ReplicaSet", "default/*", each) for each in bodies))
     policies = ("Background", "Foreground", "Orphan")
     draft.extend("deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in policies))
 
@@ -149,7 +151,7 @@ def deployment_history(choices: Choices, draft: ClusterDraft) -> None:
     rollbacks = (
         {"metadata": {"annotations": {ROLLBACK_TO_ANNOTATION: to}}} for to in ("0", "1", "7")
     )
-    draft.extend("patches", *(ObjectPatch("Deployment", "default/web", r) for r in rollbacks))
+    draft.allow_patches("Deployment", "default/web", *rollbacks)
 
 
 def two_deployments(choices: Choices, draft: ClusterDraft) -> None:

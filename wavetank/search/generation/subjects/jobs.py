@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.job.indexes import COMPLETION_INDEX_KEY
 from wavetank.model.controllers.job.pod_counts import JOB_TRACKING_FINALIZER
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
+from wavetank.search.generation.bound_pods import allow_finalizer_removal
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
@@ -125,12 +126,9 @@ def _add_job(
 def _allow_edits(draft: ClusterDraft, *changes: Manifest) -> None:
     """Let users suspend a Job, make these changes to its spec, and disrupt its pods."""
     specs = ({"suspend": True}, {"suspend": False}, *changes)
-    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
-    draft.extend(
-        "patches",
-        *(ObjectPatch("Job", "default/*", {"spec": each}) for each in specs),
-        *(ObjectPatch(kind, "default/*", release, "strategic") for kind in ("Job", "Pod")),
-    )
+    draft.allow_patches("Job", "default/*", *({"spec": each} for each in specs))
+    for kind in ("Job", "Pod"):
+        allow_finalizer_removal(draft, kind, "default/*")
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", evict=True))
     draft.emphasis |= {"container_crashes": 4, "delete_pod": 2, "time": 2}
 
@@ -201,9 +199,8 @@ def job_failure_policy(choices: Choices, draft: ClusterDraft) -> None:
         {"status": {"conditions": [_disruption_target_condition(each)]}}
         for each in ("True", "False")
     )
-    draft.extend(
-        "patches",
-        *(ObjectPatch("Pod", "default/*", m, "strategic", "status") for m in disruption_patches),
+    draft.allow_patches(
+        "Pod", "default/*", *disruption_patches, type="strategic", subresource="status"
     )
 
 
@@ -242,13 +239,14 @@ def job_adoption(choices: Choices, draft: ClusterDraft) -> None:
             draft.add("Job", "work", metadata={"namespace": "other"}, spec=spec)
     _allow_edits(draft)
     owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "work", "controller": True}
-    changes: tuple[Manifest, ...] = (
-        {"labels": {"app": "debug"}},
-        {"labels": LABELS},
-        {"ownerReferences": None},
-        {"ownerReferences": [owner]},
+    draft.allow_patches(
+        "Pod",
+        "default/*",
+        {"metadata": {"labels": {"app": "debug"}}},
+        {"metadata": {"labels": LABELS}},
+        {"metadata": {"ownerReferences": None}},
+        {"metadata": {"ownerReferences": [owner]}},
     )
-    draft.extend("patches", *(ObjectPatch("Pod", "default/*", {"metadata": c}) for c in changes))
     draft.emphasis |= {"delete_with": 3, "delete_object": 2}
 
 

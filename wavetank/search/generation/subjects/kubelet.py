@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from wavetank.model.api.pod import MIRROR_ANNOTATION
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
 from wavetank.search.generation.bare_pods import ALL_PODS_PATTERN, add_bare_pod, add_pod_operations
@@ -98,12 +97,10 @@ def pod_lifecycle(choices: Choices, draft: ClusterDraft) -> None:
         spec["readinessGates"] = [{"conditionType": READINESS_GATE}]
         for status in ("True", "False"):
             body = {"status": {"conditions": [{"type": READINESS_GATE, "status": status}]}}
-            draft.extend(
-                "patches", ObjectPatch("Pod", ALL_PODS_PATTERN, body, "strategic", "status")
+            draft.allow_patches(
+                "Pod", ALL_PODS_PATTERN, body, type="strategic", subresource="status"
             )
-    draft.extend(
-        "patches", ObjectPatch("Pod", ALL_PODS_PATTERN, {"spec": {"activeDeadlineSeconds": 5}})
-    )
+    draft.allow_patches("Pod", ALL_PODS_PATTERN, {"spec": {"activeDeadlineSeconds": 5}})
     pod = add_bare_pod(choices, draft, "a", spec)
     if codes := choices.pick("exitCodes", None, None, "1 0", "1 1 0", "2"):
         pod["metadata"]["annotations"] = {EXIT_CODES_ANNOTATION: codes}
@@ -162,9 +159,7 @@ def kubelet_admission(choices: Choices, draft: ClusterDraft) -> None:
         n1["metadata"]["labels"]["disk"] = "ssd"
     _add_node(choices, draft, n1)
     for value in ("ssd", None):
-        draft.extend(
-            "patches", ObjectPatch("Node", "n1", {"metadata": {"labels": {"disk": value}}})
-        )
+        draft.allow_patches("Node", "n1", {"metadata": {"labels": {"disk": value}}})
     initial_count = choices.pick("initialPods", 1, 2, 3, 0)
     for number, name in enumerate(("b", "c", "d", "a")):  # name order differs from age order
         pod = choices.within(name)

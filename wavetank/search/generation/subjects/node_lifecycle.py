@@ -108,9 +108,9 @@ def taint_eviction(choices: Choices, draft: ClusterDraft) -> None:
     draft.nodes += [node_manifest(f"n{n + 1}") for n in range(choices.pick("nodes.count", 1, 1, 2))]
     draft.nodes[0]["spec"]["taints"] = taints[choices.pick("nodes.taints", 0, 0, 1, 3)]
     draft.settings["controllers"] = (NODE_LIFECYCLE, CORDON_TAINT)
-    draft.extend("patches", *(ObjectPatch("Node", "n*", {"spec": {"taints": e}}) for e in taints))
+    draft.allow_patches("Node", "n*", *({"spec": {"taints": e}} for e in taints))
     tolerate = {"op": "add", "path": "/spec/tolerations/0", "value": {"operator": "Exists"}}
-    draft.extend("patches", ObjectPatch("Pod", ALL_PODS_PATTERN, [tolerate], "json"))
+    draft.allow_patches("Pod", ALL_PODS_PATTERN, [tolerate], type="json")
     for name in ("a", "b", "c")[: choices.pick("pods", 1, 2, 3)]:
         pod = choices.within(name)
         spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", TAINT_TOLERATIONS)}

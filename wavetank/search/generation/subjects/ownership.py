@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.bound_pods import allow_finalizer_removal, run_only_controllers
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
@@ -73,8 +73,8 @@ def owner_graph(choices: Choices, draft: ClusterDraft) -> None:
     for owners in ("", "A", "a", "B", "D", "AD"):
         references = [_owner_reference(each, with_uid=False) for each in owners] or None
         body = {"metadata": {"ownerReferences": references}}
-        draft.extend("patches", ObjectPatch("ConfigMap", "default/*", body))
-    draft.extend("patches", ObjectPatch("ConfigMap", "default/*", {"data": {"edited": "true"}}))
+        draft.allow_patches("ConfigMap", "default/*", body)
+    draft.allow_patches("ConfigMap", "default/*", {"data": {"edited": "true"}})
     _allow_deletions(draft, "ConfigMap", "default/*")
     _allow_deletions(draft, "ClusterRole", "r")
     run_only_controllers(draft, "config-garbage-collector")

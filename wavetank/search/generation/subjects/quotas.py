@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
     allow_finalizer_removal,
@@ -121,8 +120,7 @@ def pod_quota(choices: Choices, draft: ClusterDraft) -> None:
     _add_counted_pod(choices, draft, "a", "present", "later")
     for name in "bc":
         _add_counted_pod(choices, draft, name, "later")
-    deadline = {"spec": {"activeDeadlineSeconds": 43_200}}
-    draft.extend("patches", ObjectPatch("Pod", "default/*", deadline))
+    draft.allow_patches("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 43_200}})
     allow_finalizer_removal(draft, "Pod", "default/*")
     run_only_controllers(draft, RESOURCE_QUOTA_CONTROLLER)
     draft.emphasis |= {"apply": 4, "racing_users": 4}

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from wavetank.model.client.flags import FULL_STATUS_FLAG
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.deletion_ranking import DELETION_COST_ANNOTATION
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.search.generation.bound_pods import allow_scaling
+from wavetank.search.generation.bound_pods import allow_finalizer_removal, allow_scaling
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes, node_manifest
@@ -50,27 +50,26 @@ def pick_label_selector(choices: Choices) -> Manifest:
 
 def add_metadata_patches(draft: ClusterDraft, kind: str, pattern: str) -> None:
     """Let users relabel, orphan and hold the objects that a controller manages."""
-    changes: tuple[Manifest, ...] = (
-        {"labels": {"app": "debug"}},
-        {"labels": LABELS},
-        {"ownerReferences": None},
-        {"finalizers": [HOLD_FINALIZER]},
+    draft.allow_patches(
+        kind,
+        pattern,
+        {"metadata": {"labels": {"app": "debug"}}},
+        {"metadata": {"labels": LABELS}},
+        {"metadata": {"ownerReferences": None}},
+        {"metadata": {"finalizers": [HOLD_FINALIZER]}},
+        type="strategic",
     )
-    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
-    draft.extend(
-        "patches",
-        *(ObjectPatch(kind, pattern, {"metadata": each}, "strategic") for each in changes),
-        ObjectPatch(kind, pattern, release, "strategic"),
-    )
+    allow_finalizer_removal(draft, kind, pattern)
 
 
 def add_pod_edits(draft: ClusterDraft) -> None:
     """Let users change what a ReplicaSet reads of its pods."""
     add_metadata_patches(draft, "Pod", "default/*")
-    draft.extend(
-        "patches",
-        ObjectPatch("Pod", "default/*", {"metadata": {"labels": {"tier": None, "debug": "on"}}}),
-        ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}),
+    draft.allow_patches(
+        "Pod",
+        "default/*",
+        {"metadata": {"labels": {"tier": None, "debug": "on"}}},
+        {"spec": {"activeDeadlineSeconds": 1}},
     )
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", grace=0))
 
@@ -138,7 +137,7 @@ def pod_adoption(choices: Choices, draft: ClusterDraft) -> None:
     allow_scaling(draft, "ReplicaSet", "default/*", 0, 1, 2)
     add_pod_edits(draft)
     owned = {"ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}]}
-    draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": owned}))
+    draft.allow_patches("Pod", "default/*", {"metadata": owned})
     draft.emphasis |= {"delete_with": 3, "take_labels": 2}
 
 
@@ -162,7 +161,7 @@ def scale_down(choices: Choices, draft: ClusterDraft) -> None:
         other = plain_pod_spec() | {"nodeName": draft.nodes[-1]["metadata"]["name"]}
         draft.add("Pod", "neighbour", spec=other)
     costs = ({"annotations": {DELETION_COST_ANNOTATION: cost}} for cost in ("-5", "5", "10"))
-    draft.extend("patches", *(ObjectPatch("Pod", "default/web-*", {"metadata": c}) for c in costs))
+    draft.allow_patches("Pod", "default/web-*", *({"metadata": c} for c in costs))
     add_controller_settings(choices, draft)
     draft.settings |= {"begins": START_TIME, "scales": (1, 2, 3)}
     draft.emphasis |= {"scale": 4, "lose_readiness": 3, "container_crashes": 3, "time": 2}

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.bare_pods import add_bare_pod, add_pod_operations
 from wavetank.search.generation.bound_pods import MAX_CHEAP_USER_OPERATIONS, run_only_controllers
 from wavetank.search.generation.choices import Choices
@@ -99,7 +98,7 @@ def _allow_resizes(choices: Choices, draft: ClusterDraft) -> None:
     """Let users give any pod any of the sizes. Patch N is the Nth size."""
     for size in POD_SIZE_PERCENTS:
         body = {"spec": _resize_spec_patch(choices, size)}
-        draft.extend("patches", ObjectPatch("Pod", "default/*", body, "strategic", "resize"))
+        draft.allow_patches("Pod", "default/*", body, type="strategic", subresource="resize")
     draft.settings["max_user_operations"] = MAX_CHEAP_USER_OPERATIONS
     draft.emphasis |= {"patch_object": 4, "apply": 2, "edit": 0.3}
 
@@ -162,7 +161,7 @@ def autoscaler_resize(choices: Choices, draft: ClusterDraft) -> None:
     for amount in (100, 50, 200, 5000):
         container = {"name": "web", "resources": {"requests": {resource: f"{amount}{unit}"}}}
         body = {"spec": {"containers": [container]}}
-        draft.extend("patches", ObjectPatch("Pod", "default/web-*", body, "strategic", "resize"))
+        draft.allow_patches("Pod", "default/web-*", body, type="strategic", subresource="resize")
     scaler = add_autoscaled_workload(choices, draft, metric)
     if choices.pick("hpa.immediate", True, False):
         scaler["spec"]["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": 0}}

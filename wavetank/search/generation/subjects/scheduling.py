@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import (
     AFFINITY_RULES,
@@ -56,7 +55,7 @@ def pod_affinity(choices: Choices, draft: ClusterDraft) -> None:
     add_competing_pods(choices, draft, rules, ("on n1", "lingers", "away db"))
     if choices.flag("team", 4):
         draft.add("Namespace", "shop", metadata={"labels": {"team": "a"}})
-        draft.extend("patches", ObjectPatch("Namespace", "shop", {"metadata": {"labels": None}}))
+        draft.allow_patches("Namespace", "shop", {"metadata": {"labels": None}})
     add_scheduler(choices, draft, "1.20")
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
@@ -101,7 +101,9 @@ def _set_max_endpoints_per_slice(choices: Choices, draft: ClusterDraft, *sizes: 
 
 
 def _allow_slice_changes(draft: ClusterDraft) -> None:
-    changes: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "EndpointSlice",
+        "default/*",
         {"endpoints": []},
         {"metadata": {"labels": {"edited": "true"}}},
         {"metadata": {"labels": {MANAGED_BY: "example.com"}}},
@@ -109,7 +111,6 @@ def _allow_slice_changes(draft: ClusterDraft) -> None:
         {"metadata": {"ownerReferences": None}},
         {"metadata": {"finalizers": [HOLD_FINALIZER]}},
     )
-    draft.extend("patches", *(ObjectPatch("EndpointSlice", "default/*", each) for each in changes))
     allow_finalizer_removal(draft, "EndpointSlice", "default/*")
     draft.extend("deletions", ObjectDeletion("EndpointSlice", "default/*"))
 
@@ -143,7 +144,7 @@ def service_endpoints(choices: Choices, draft: ClusterDraft) -> None:
     }
     running = choices.choose("plane.controllers", controllers)
     if ENDPOINTS_CONTROLLER in running:
-        draft.extend("patches", ObjectPatch("Endpoints", "default/*", {"subsets": None}))
+        draft.allow_patches("Endpoints", "default/*", {"subsets": None})
         draft.extend("deletions", ObjectDeletion("Endpoints", "default/*"))
         if choices.flag("manual", 4):
             draft.add("Endpoints", "manual")

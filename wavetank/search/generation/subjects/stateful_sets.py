@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
@@ -87,9 +87,7 @@ def stateful_set_claims(choices: Choices, draft: ClusterDraft) -> None:
         for is_controller in (False, True):
             owner = {"apiVersion": "v1", "kind": "Node", "name": "n1", "controller": is_controller}
             changes.append({"ownerReferences": [owner]})
-        draft.extend(
-            "patches", *(ObjectPatch(CLAIM_KIND, "default/*", {"metadata": c}) for c in changes)
-        )
+        draft.allow_patches(CLAIM_KIND, "default/*", *({"metadata": c} for c in changes))
         draft.extend("deletions", ObjectDeletion(CLAIM_KIND, "default/*"))
     if choices.flag("failures", 5):
         allow_pod_failures(draft)
@@ -113,7 +111,7 @@ def stateful_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
     allow_pod_relabelling(draft)
     for label in ("statefulset.kubernetes.io/pod-name", "controller-revision-hash"):
         removal = {"metadata": {"labels": {label: None}}}
-        draft.extend("patches", ObjectPatch("Pod", "default/*", removal))
+        draft.allow_patches("Pod", "default/*", removal)
 
 
 SUBJECTS = (stateful_set, stateful_set_claims, stateful_set_adoption)
