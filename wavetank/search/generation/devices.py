@@ -5,6 +5,7 @@ This subject is not in ``subjects/``, so hunts of the model never draw it.
 
 from __future__ import annotations
 
+from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.resource_claims import (
     CLAIM_GARBAGE_COLLECTOR,
@@ -14,7 +15,7 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.bare_pods import add_pod_operations
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
-from wavetank.search.generation.nodes import ZONE_LABEL, node_manifest
+from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 _GPU, _NIC = "gpu.example.com", "nic.example.com"

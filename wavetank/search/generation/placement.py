@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, TypeAlias
 
+from wavetank.model.api.affinity import PREFERRED_TERMS_FIELD, REQUIRED_TERMS_FIELD
+from wavetank.model.api.node import ZONE_LABEL
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
-from wavetank.search.generation.nodes import GPU_RESOURCE, HOSTNAME_LABEL, ZONE_LABEL
+from wavetank.search.generation.nodes import GPU_RESOURCE
 
 PlacementRules: TypeAlias = Mapping[str, Manifest]
-
-REQUIRED_AFFINITY_KEY = "requiredDuringSchedulingIgnoredDuringExecution"
-PREFERRED_AFFINITY_KEY = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def match_expression_selector(key: str, operator: str, *values: str) -> Manifest:
@@ -39,13 +39,13 @@ def _host_port_list(number: int = 80, **fields: str) -> list[Manifest]:
 
 def _required_node_affinity(*terms: Manifest) -> Manifest:
     return {
-        "affinity": {"nodeAffinity": {REQUIRED_AFFINITY_KEY: {"nodeSelectorTerms": list(terms)}}}
+        "affinity": {"nodeAffinity": {REQUIRED_TERMS_FIELD: {"nodeSelectorTerms": list(terms)}}}
     }
 
 
 def _preferred_node_affinity(*weighted: tuple[int, Manifest]) -> Manifest:
     terms = [{"weight": weight, "preference": term} for weight, term in weighted]
-    return {"affinity": {"nodeAffinity": {PREFERRED_AFFINITY_KEY: terms}}}
+    return {"affinity": {"nodeAffinity": {PREFERRED_TERMS_FIELD: terms}}}
 
 
 def _toleration_fragment(**toleration: str) -> Manifest:
@@ -152,7 +152,7 @@ def affinity_rules(labels: Manifest) -> PlacementRules:
         "other version": [host | {"mismatchLabelKeys": ["version"]}],
     }
     return {
-        f"{relation} {name}": {"affinity": {field: {REQUIRED_AFFINITY_KEY: each}}}
+        f"{relation} {name}": {"affinity": {field: {REQUIRED_TERMS_FIELD: each}}}
         for name, each in terms.items()
         for relation, field in (("away", "podAntiAffinity"), ("near", "podAffinity"))
     }
@@ -196,7 +196,7 @@ def preference_rules(labels: Manifest) -> PlacementRules:
 
     def prefers(field: str, weight: int, key: str) -> Manifest:
         term = {"weight": weight, "podAffinityTerm": _pod_affinity_term(labels, key)}
-        return {"affinity": {field: {PREFERRED_AFFINITY_KEY: [term]}}}
+        return {"affinity": {field: {PREFERRED_TERMS_FIELD: [term]}}}
 
     pool, soft = match_expression_selector("pool", "In", "web"), "ScheduleAnyway"
     return {

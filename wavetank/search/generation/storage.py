@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from wavetank.model.api.node import ZONE_LABEL
+from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
-from wavetank.search.generation.nodes import HOSTNAME_LABEL, ZONE_LABEL
 from wavetank.search.generation.placement import match_expression_selector
 
 CSI_DRIVER = "disk.example.com"
 STORAGE_CLASS_NAME = "standard"
 """The name of the StorageClass that :func:`add_storage` adds."""
-
-_DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class"
 
 
 def _access_modes_trait(*modes: str) -> Manifest:
@@ -86,11 +86,11 @@ def add_storage(choices: Choices, draft: ClusterDraft, volumes: tuple[int, ...] 
         STORAGE_CLASS_NAME,
         metadata={
             "annotations": {
-                _DEFAULT_CLASS_ANNOTATION: choices.pick("default", "true", "true", "false")
+                DEFAULT_CLASS_ANNOTATION: choices.pick("default", "true", "true", "false")
             }
         }
         if any(volumes)
-        else {"annotations": {_DEFAULT_CLASS_ANNOTATION: "true"}},
+        else {"annotations": {DEFAULT_CLASS_ANNOTATION: "true"}},
         provisioner="kubernetes.io/no-provisioner" if is_manual else CSI_DRIVER,
         volumeBindingMode="WaitForFirstConsumer" if choices.flag("waits") else "Immediate",
         allowVolumeExpansion=expands or None,

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
 from wavetank.model.api.times import parse_time
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.subjects.jobs import TTL_CONTROLLER, job_pod_template
+from wavetank.search.generation.subjects.jobs import job_pod_template
 
 START_TIME = "2026-01-01T00:00:50Z"
 """The initial time, ten seconds before the first run of most schedules."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.job.indexes import COMPLETION_INDEX_KEY
 from wavetank.model.controllers.job.pod_counts import JOB_TRACKING_FINALIZER
@@ -18,7 +19,6 @@ from wavetank.search.generation.subjects.replica_sets import START_TIME
 LABELS = {"app": "work"}
 
 EXTERNAL_MANAGED_BY = "example.com/queue"
-TTL_CONTROLLER = "ttl-after-finished-controller"
 
 
 def _exiting_image(

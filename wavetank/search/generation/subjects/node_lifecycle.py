@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.controllers.taint_eviction import NOT_READY_TAINT_KEY, UNREACHABLE_TAINT_KEY
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bare_pods import ALL_PODS_PATTERN, add_bare_pod, add_pod_operations
 from wavetank.search.generation.choices import Choices
@@ -12,7 +13,6 @@ from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 NODE_LIFECYCLE, CORDON_TAINT = "node-lifecycle-controller", "cordon-taint-controller"
-UNREACHABLE, NOT_READY = "node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"
 
 
 def _toleration(key: str | None, seconds: int | None = None) -> Manifest:
@@ -33,9 +33,9 @@ def _pod_spec(choices: Choices) -> Manifest:
 
 NODE_FAILURE_TOLERATIONS: dict[str, list[Manifest]] = {
     "default": [],
-    "brief": [_toleration(UNREACHABLE, 20), _toleration(NOT_READY, 20)],
-    "none": [_toleration(UNREACHABLE, 0), _toleration(NOT_READY, 0)],
-    "onlyNotReady": [_toleration(UNREACHABLE, 20), _toleration(NOT_READY)],
+    "brief": [_toleration(UNREACHABLE_TAINT_KEY, 20), _toleration(NOT_READY_TAINT_KEY, 20)],
+    "none": [_toleration(UNREACHABLE_TAINT_KEY, 0), _toleration(NOT_READY_TAINT_KEY, 0)],
+    "onlyNotReady": [_toleration(UNREACHABLE_TAINT_KEY, 20), _toleration(NOT_READY_TAINT_KEY)],
     "forever": [_toleration(None)],
 }
 

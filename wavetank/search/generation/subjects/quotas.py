@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
     allow_finalizer_removal,
@@ -10,7 +11,7 @@ from wavetank.search.generation.bound_pods import (
 )
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
-from wavetank.search.generation.nodes import HOSTNAME_LABEL, add_nodes, node_manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 RESOURCE_QUOTA_CONTROLLER = "resourcequota-controller"

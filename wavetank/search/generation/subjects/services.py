@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from wavetank.model.api.node import ZONE_LABEL
+from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.cluster.edits import ObjectDeletion
+from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
@@ -12,12 +15,11 @@ from wavetank.search.generation.bound_pods import (
 )
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
-from wavetank.search.generation.nodes import ZONE_LABEL, add_nodes, node_manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import pod_template
 
 ENDPOINT_SLICE_CONTROLLER, ENDPOINTS_CONTROLLER = "endpointslice-controller", "endpoint-controller"
 
-SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
 
 _HTTP_PORT = {"name": "http", "port": 80, "targetPort": "http"}
 _METRICS_PORT = {"name": "metrics", "port": 9090}
@@ -59,7 +61,7 @@ def _add_service(
         "none": {},
         "a": {"team": "a"},
         "b": {"team": "b"},
-        "reserved": {SERVICE_NAME: "other", "service.kubernetes.io/headless": ""},
+        "reserved": {SERVICE_NAME_LABEL: "other", "service.kubernetes.io/headless": ""},
     }
     metadata = {
         "namespace": namespace,
@@ -106,8 +108,8 @@ def _allow_slice_changes(draft: ClusterDraft) -> None:
         "default/*",
         {"endpoints": []},
         {"metadata": {"labels": {"edited": "true"}}},
-        {"metadata": {"labels": {MANAGED_BY: "example.com"}}},
-        {"metadata": {"labels": {SERVICE_NAME: None}}},
+        {"metadata": {"labels": {MANAGED_BY_LABEL: "example.com"}}},
+        {"metadata": {"labels": {SERVICE_NAME_LABEL: None}}},
         {"metadata": {"ownerReferences": None}},
         {"metadata": {"finalizers": [HOLD_FINALIZER]}},
     )
