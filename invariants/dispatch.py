@@ -17,6 +17,7 @@ from typing import Any
 
 from wavetank.invariants.evaluation import InvariantGroup, MonitorDeliveries, NamedValues
 from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import (
     ComponentViews,
@@ -312,10 +313,10 @@ class Dispatcher:
 
         An invariant is due if all its views have changed, or any of its ghost variables.
         """
-        groups: dict[int, list[tuple[Invariant, int, int]]] = {}
-        for inv in invariants:
-            entry = inv, self._view_mask[inv], self._ghost_mask.get(inv, 0)
-            groups.setdefault(self._view_index[inv], []).append(entry)
+        groups = group_pairs(
+            (self._view_index[inv], (inv, self._view_mask[inv], self._ghost_mask.get(inv, 0)))
+            for inv in invariants
+        )
 
         @lru_cache(_CACHE_SIZE)
         def select(

@@ -37,7 +37,7 @@ from wavetank.invariants.feasibility.transforms import (
     apply_steps,
     cordon_nodes,
     drain_nodes,
-    removal_step,
+    removal_steps,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
@@ -106,12 +106,7 @@ def _decide_drain(
 ) -> FeasibilityResult:
     drained = [node for node in problem.nodes if node.name in names]
     # Pods that are tied to their node, such as DaemonSet pods, are not evicted.
-    removals = [
-        removal_step(pod, node.name)
-        for node in drained
-        for pod in node.running
-        if not pod.group.tied
-    ]
+    removals = removal_steps(drained, lambda group: not group.tied)
     evictions = [step for step in removals if not step.group.stopping]
     budgets_of: dict[PodGroup, list[DisruptionBudget]] = {}
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):

@@ -47,6 +47,7 @@ from wavetank.invariants.feasibility.transforms import (
     removal_step,
     without_nodes,
 )
+from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.plurals import format_count
 
 NodeLoss = tuple[str, tuple[str, ...], int]
@@ -115,10 +116,11 @@ def check_node_loss(
 
 
 def _topology_domain_losses(problem: PlacementProblem, key: str) -> list[NodeLoss]:
-    names: dict[str, list[str]] = defaultdict(list)
-    for node_info in problem.nodes:
-        if (value := topology_domain(node_info.node, key)) is not None:
-            names[value].append(node_info.name)
+    names = group_pairs(
+        (value, node_info.name)
+        for node_info in problem.nodes
+        if (value := topology_domain(node_info.node, key)) is not None
+    )
     return [
         (f"{key}={value} ({format_count(len(members), 'node')})", tuple(members), 1)
         for value, members in sorted(names.items(), key=lambda each: (-len(each[1]), each[0]))

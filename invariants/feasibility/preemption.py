@@ -37,6 +37,7 @@ from wavetank.invariants.feasibility.transforms import (
     apply_steps,
     relax_dependent_constraints,
     removal_step,
+    removal_steps,
 )
 from wavetank.invariants.plurals import format_count
 
@@ -63,13 +64,7 @@ def check_with_preemption(
 def possible_victims(problem: PlacementProblem, groups: Sequence[PodGroup]) -> list[PlacementStep]:
     """Return removal steps for the running pods that any of these groups can preempt."""
     threshold = max(map(preemption_threshold, groups), default=-inf)
-    nodes = problem.nodes
-    return [
-        removal_step(p, r.name)
-        for r in nodes
-        for p in r.running
-        if p.group.spec.priority < threshold
-    ]
+    return removal_steps(problem.nodes, lambda group: group.spec.priority < threshold)
 
 
 def preemption_threshold(group: PodGroup) -> float:

@@ -39,6 +39,7 @@ from wavetank.invariants.feasibility.transforms import (
     apply_steps,
     relax_dependent_constraints,
     removal_step,
+    removal_steps,
 )
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
@@ -164,21 +165,11 @@ def _roll_out_greedily(
     return _RolloutSearch(checker, rollout, (), hints, left, turns_back=False).search()
 
 
-def _old_pod_removals(problem: PlacementProblem, rollout: Rollout) -> list[PlacementStep]:
-    nodes = problem.nodes
-    return [
-        removal_step(p, node.name)
-        for node in nodes
-        for p in node.running
-        if rollout.replaces(p.group)
-    ]
-
-
 def _unavoidable_states(
     problem: PlacementProblem, rollout: Rollout
 ) -> Iterator[tuple[str, PlacementProblem]]:
     """Yield the final state and, if no old pod may go first, the state with one surge pod."""
-    old, new = _old_pod_removals(problem, rollout), rollout.new
+    old, new = removal_steps(problem.nodes, rollout.replaces), rollout.new
     waiting = [group for group in problem.groups if rollout.replaces(group)]
     others = [group for group in problem.groups if not rollout.replaces(group)]
     old_groups = [*dict.fromkeys(step.group for step in old), *waiting]
@@ -207,7 +198,7 @@ def _refute_replacements(
     problem: PlacementProblem, rollout: Rollout, left: TimeLeft
 ) -> Infeasible | None:
     """Return a refutation if the replacement pods do not fit even with all old pods gone."""
-    old = _old_pod_removals(problem, rollout)
+    old = removal_steps(problem.nodes, rollout.replaces)
     other_groups = [*dict.fromkeys(step.group for step in old), *problem.groups]
     new = Counter(_replacement_group(rollout, step) for step in old).items()
     groups = [

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from attrs import evolve
 
@@ -23,6 +23,7 @@ from wavetank.invariants.feasibility.problem import (
     matches_node_selection,
 )
 from wavetank.invariants.feasibility.results import PlacementStep
+from wavetank.invariants.groups import group_pairs
 from wavetank.model.api.selectors import Taint
 from wavetank.model.frozen_map import FrozenMap
 
@@ -36,10 +37,7 @@ def needs_rescheduling(group: PodGroup) -> bool:
 
 def displaced_groups(pods: Iterable[RunningPod]) -> tuple[PodGroup, ...]:
     """Group the pods that must be rescheduled. Ownerless groups are named after their pods."""
-    names: dict[PodGroup, list[str]] = defaultdict(list)
-    for pod in pods:
-        if needs_rescheduling(pod.group):
-            names[pod.group].append(pod.name)
+    names = group_pairs((pod.group, pod.name) for pod in pods if needs_rescheduling(pod.group))
     return tuple(
         evolve(
             group,
@@ -110,15 +108,25 @@ def drain_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementP
 
 def without_terminating_pods(problem: PlacementProblem) -> PlacementProblem:
     """Return the problem after all terminating pods are gone."""
-    removals = [
-        removal_step(pod, r.name) for r in problem.nodes for pod in r.running if pod.group.stopping
-    ]
+    removals = removal_steps(problem.nodes, lambda group: group.stopping)
     return apply_steps(problem, removals, problem.groups) if removals else problem
 
 
 def removal_step(pod: RunningPod, node: str) -> PlacementStep:
     """Return the step that removes the pod from the node."""
     return PlacementStep(pod.group, node, -1, pod.name)
+
+
+def removal_steps(
+    nodes: Iterable[NodeCapacity], is_removed: Callable[[PodGroup], bool]
+) -> list[PlacementStep]:
+    """Return the steps that remove the running pods of these groups from these nodes."""
+    return [
+        removal_step(pod, node.name)
+        for node in nodes
+        for pod in node.running
+        if is_removed(pod.group)
+    ]
 
 
 def apply_steps(

@@ -22,6 +22,7 @@ from typing import Any
 
 from attrs import field, frozen
 
+from wavetank.invariants.groups import group_by
 from wavetank.model.evolve import evolve
 
 
@@ -119,9 +120,7 @@ def check_linearizability(
     Partitions are searched round-robin, so a hard one does not delay an obvious violation in
     another.
     """
-    partitions: dict[Hashable, list[Operation]] = {}
-    for operation in operations:
-        partitions.setdefault(operation.key, []).append(operation)
+    partitions = group_by(operations, lambda op: op.key)
     searches = [
         (key, _PartitionSearch(part, specification))
         for key, part in sorted(partitions.items(), key=_partition_sort_key)
@@ -410,7 +409,5 @@ class _PartitionSearch:
 
 def _group_by_request(pending: Iterable[Operation]) -> list[list[Operation]]:
     """Group pending operations by request, each group in order of invocation."""
-    groups: dict[Any, list[Operation]] = {}
-    for operation in sorted(pending, key=lambda op: op.called):
-        groups.setdefault(operation.request, []).append(operation)
+    groups = group_by(sorted(pending, key=lambda op: op.called), lambda op: op.request)
     return list(groups.values())

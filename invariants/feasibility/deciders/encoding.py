@@ -11,7 +11,6 @@ which z3 parses much faster than its Python API builds terms.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import combinations
 from math import gcd
@@ -33,6 +32,7 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     kinds_with_role,
 )
 from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
+from wavetank.invariants.groups import group_pairs
 
 KindClassPair = tuple[int, int]
 """A pod kind and a node class."""
@@ -155,11 +155,9 @@ class PairVariables:
     ) -> dict[int, list[KindClassPair]]:
         """Group the pairs of these kinds by domain, or by node class if ``topology`` is None."""
         domain_of = (topology or self.classes).of[self.first].tolist()
-        found = defaultdict(list)
-        for kind in kinds:
-            for pair in self.of_kind[kind]:
-                found[domain_of[pair[1]]].append(pair)
-        return found
+        return group_pairs(
+            (domain_of[pair[1]], pair) for kind in kinds for pair in self.of_kind[kind]
+        )
 
     def in_domains(
         self, kinds: Iterable[int], topology: TopologyPartition | None

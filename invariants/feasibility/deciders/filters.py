@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from typing import TypeVar
 
 import numpy as np
 
@@ -48,6 +49,7 @@ from wavetank.invariants.feasibility.volumes import (
     UnboundVolume,
     node_name_terms,
 )
+from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     FailureReason,
@@ -57,6 +59,7 @@ from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
 
+K = TypeVar("K")
 Constraints = Iterator[NodeRestriction | PlacementRule]
 
 
@@ -78,10 +81,9 @@ class FilterConstraints:
     def __init__(self, problem: PlacementProblem, left: TimeLeft) -> None:
         self.problem, self.nodes, self.left = problem, NodeMasks(problem), left
         self.groups = {g: group for g, group in enumerate(problem.groups) if group.count}
-        self.running: dict[PodGroup, list[int]] = defaultdict(list)
-        for n, node in enumerate(problem.nodes):
-            for pod in node.running:
-                self.running[pod.group].append(n)
+        self.running = group_pairs(
+            (pod.group, n) for n, node in enumerate(problem.nodes) for pod in node.running
+        )
         # (index, group) by label. Running groups have no index, and the label None lists all
         # groups.
         self._groups_by_label: dict[Label | None, list[tuple[int | None, PodGroup]]] = defaultdict(
@@ -116,6 +118,10 @@ class FilterConstraints:
                         self.rules[member].append(constraint)
                 elif not constraint.allowed.all():
                     self.bars[constraint.group].append(constraint)
+
+    def _groups_by(self, keys_of: Callable[[PodGroup], Iterable[K]]) -> dict[K, list[int]]:
+        """Return the pending groups that have each key."""
+        return group_pairs((key, g) for g, group in self.groups.items() for key in keys_of(group))
 
     def _names(self, groups: Iterable[int]) -> str:
         return format_names(list(dict.fromkeys(self.groups[g].name for g in groups)))
@@ -181,10 +187,7 @@ class FilterConstraints:
 
     def _ports(self) -> Constraints:
         """Translate NodePorts: one pod per port and address. A wildcard address uses them all."""
-        users: dict[HostPort, list[int]] = defaultdict(list)
-        for g, group in self.groups.items():
-            for port in self.problem.ports(group):
-                users[port].append(g)
+        users = self._groups_by(self.problem.ports)
         taken = [
             (p, on_nodes)
             for running_group, on_nodes in self.running.items()
@@ -205,20 +208,13 @@ class FilterConstraints:
 
     # -- volumes ----------------------------------------------------------------------------------
 
-    def _groups_by_claim(self) -> dict[ClaimRequirements, list[int]]:
-        users: dict[ClaimRequirements, list[int]] = defaultdict(list)
-        for g, group in self.groups.items():
-            for claim in group.claims:
-                users[claim].append(g)
-        return users
-
     def _is_shared(self, claim: ClaimRequirements, users: Iterable[int]) -> bool:
         """Return whether several pending pods use this one claim, rather than one claim each."""
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
     def _claims(self) -> Constraints:
         """Translate VolumeBinding, VolumeZone and VolumeRestrictions."""
-        nodes, users = self.nodes, self._groups_by_claim()
+        nodes, users = self.nodes, self._groups_by(lambda group: group.claims)
         in_use = {claim for group in self.running for claim in group.claims if not claim.each}
         for claim, members in users.items():
             subject = f"claim {claim.key.removeprefix('default/')} of {self._names(members)}"
@@ -279,7 +275,7 @@ class FilterConstraints:
 
     def _attach_limits(self) -> Constraints:
         """Translate NodeVolumeLimits: a volume counts once per node, however many pods use it."""
-        users = self._groups_by_claim()
+        users = self._groups_by(lambda group: group.claims)
         for driver in sorted({claim.driver for claim in users}):
             free_slots = [
                 node.attachable.get(driver, UNLIMITED_PODS) for node in self.problem.nodes
@@ -324,10 +320,7 @@ class FilterConstraints:
 
     def _anti_affinity(self) -> Constraints:
         """Translate the required anti-affinity of pending pods (InterPodAffinity)."""
-        owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
-        for g, group in self.groups.items():
-            for term in anti_affinity_of(group.spec):
-                owners[term, group.namespace].append(g)
+        owners = self._groups_by(_anti_affinity_keys)
         for (term, namespace), members in owners.items():
             topology = self.nodes.topology(term.topology_key)
             selected, running = self._matching_terms((term,), namespace)
@@ -360,10 +353,9 @@ class FilterConstraints:
 
     def _running_anti_affinity(self) -> Constraints:
         """Translate the anti-affinity of running pods."""
-        owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
-        for group in self.running:
-            for term in anti_affinity_of(group.spec):
-                owners[term, group.namespace].append(group)
+        owners = group_pairs(
+            (key, group) for group in self.running for key in _anti_affinity_keys(group)
+        )
         for (term, namespace), members in owners.items():
             if selected := self._matching_terms((term,), namespace)[0]:
                 on_nodes = self.nodes.mask(n for group in members for n in self.running[group])
@@ -379,10 +371,11 @@ class FilterConstraints:
 
     def _affinity(self) -> Constraints:
         """Translate the required affinity of pending pods (InterPodAffinity)."""
-        owners: dict[tuple[tuple[PodAffinityTerm, ...], str], list[int]] = defaultdict(list)
-        for g, group in self.groups.items():
-            if terms := self.problem.terms(group):
-                owners[terms, group.namespace].append(g)
+        owners = group_pairs(
+            ((terms, group.namespace), g)
+            for g, group in self.groups.items()
+            if (terms := self.problem.terms(group))
+        )
         for (terms, namespace), members in owners.items():
             keys = list(dict.fromkeys(term.topology_key for term in terms))
             rule = TopologyRuleDetails("affinity", self._names(members), " and ".join(keys))
@@ -450,6 +443,11 @@ class FilterConstraints:
         )
         labelled = self.nodes.labelled((spread.topology_key,))
         yield from (NodeRestriction(reason, g, labelled) for g in members)
+
+
+def _anti_affinity_keys(group: PodGroup) -> list[tuple[PodAffinityTerm, str]]:
+    """Return the group's anti-affinity terms, each with the namespace that it is relative to."""
+    return [(term, group.namespace) for term in anti_affinity_of(group.spec)]
 
 
 def _build_role_masks(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:

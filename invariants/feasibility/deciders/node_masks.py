@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Hashable, Iterable
 
 import numpy as np
@@ -16,6 +15,7 @@ from wavetank.invariants.feasibility.problem import (
     topology_domain,
 )
 from wavetank.invariants.feasibility.volumes import VolumeAffinity
+from wavetank.invariants.groups import group_pairs
 from wavetank.invariants.selection import find_untolerated_taint, selector_matches
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement, Taint
@@ -31,10 +31,11 @@ class NodeMasks:
         self._tolerated: dict[Hashable, Array] = {}
         self._reached: dict[VolumeAffinity, Array] = {(): self.all}
         self._by_value: dict[str | None, dict[str | None, list[int]]] = {}
-        tainted: dict[Taint, list[int]] = defaultdict(list)
-        for n, info in enumerate(problem.nodes):
-            for taint in taints_of(info.node):
-                tainted[Taint(taint.key, taint.value, taint.effect)].append(n)
+        tainted = group_pairs(
+            (Taint(taint.key, taint.value, taint.effect), n)
+            for n, info in enumerate(problem.nodes)
+            for taint in taints_of(info.node)
+        )
         self._untainted = {taint: ~self.mask(nodes) for taint, nodes in tainted.items()}
 
     def mask(self, nodes: Iterable[int]) -> Array:
@@ -110,10 +111,10 @@ class NodeMasks:
     def _match_requirement(self, requirement: Requirement, key: str | None) -> Array:
         """Return the nodes whose label ``key`` (or name, if it is None) meets the requirement."""
         if key not in self._by_value:
-            self._by_value[key] = defaultdict(list)
-            for n, info in enumerate(self.problem.nodes):
-                value = info.name if key is None else info.node.metadata.labels.get(key)
-                self._by_value[key][value].append(n)
+            self._by_value[key] = group_pairs(
+                (info.name if key is None else info.node.metadata.labels.get(key), n)
+                for n, info in enumerate(self.problem.nodes)
+            )
         by_value, selector = self._by_value[key], LabelSelector(match_expressions=(requirement,))
         return self.mask(
             n

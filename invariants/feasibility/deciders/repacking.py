@@ -8,7 +8,6 @@ moved. The remaining problem is vector bin packing.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from contextlib import suppress
 from copy import copy
 from itertools import count
@@ -35,6 +34,7 @@ from wavetank.invariants.feasibility.deciders.instance import (
     Refutation,
     equivalence_classes,
 )
+from wavetank.invariants.groups import group_pairs
 
 MAX_TABLE_CELLS = 20_000_000
 """Maximum size of the table of kinds by nodes."""
@@ -145,9 +145,9 @@ class _RepackingProblem:
         """Build the problem, or return None if there is no starting plan or it is too large."""
         if instance.start is None or any(each.room.dtype == object for each in instance.limits):
             return None
-        used: dict[int, list[Array]] = defaultdict(list)
-        for kind, nodes, counts in instance.start:
-            used[kind].append(np.repeat(nodes, counts))
+        used = group_pairs(
+            (kind, np.repeat(nodes, counts)) for kind, nodes, counts in instance.start
+        )
         cells: list[tuple[int, Array]] = []
         cell_cache: dict[tuple[TopologyPartition, ...], Array] = {}
         for kind in instance.kinds:
@@ -157,7 +157,7 @@ class _RepackingProblem:
             if not rules:
                 cells.append((kind, instance.allowed[kind]))
             elif (
-                used[kind]
+                kind in used
                 and all(r.topologies for r in rules)
                 and not any(t.is_fine for t in topologies)
             ):
@@ -182,9 +182,7 @@ class _RepackingProblem:
         left: TimeLeft,
     ) -> None:
         self.instance, self.start, self.cells = instance, start, cells
-        self.columns: dict[int, list[int]] = defaultdict(list)
-        for column, (kind, _) in enumerate(cells):
-            self.columns[kind].append(column)
+        self.columns = group_pairs((kind, column) for column, (kind, _) in enumerate(cells))
         self.plain = [
             kind for kind in self.columns if all(map(is_per_node_limit, instance.rules_of[kind]))
         ]
