@@ -474,9 +474,20 @@ def always(
     - ``unless``: an anomaly condition (``@trigger``) that excuses violations, except in a hunt for
       ``anomaly``.
     """
-    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    options |= {"anomaly": anomaly, "unless": unless, "within_seconds": within_seconds}
-    return lambda f: _register_invariant(f, component, Kind.ALWAYS, source, needs=needs, **options)
+    return lambda f: _register_invariant(
+        f,
+        component,
+        Kind.ALWAYS,
+        source,
+        reads=reads,
+        each=each,
+        anomaly=anomaly,
+        unless=unless,
+        ghosts=ghosts,
+        when=when,
+        needs=needs,
+        within_seconds=within_seconds,
+    )
 
 
 @with_usage_hint('"kube"')
@@ -511,17 +522,24 @@ def transition(
     """
     if actions and sees is not None:
         raise TypeError("@transition takes either actions= or sees=, not both")
-    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    options |= {"needs": needs, "actions": actions}
-    options |= {
-        "sees": sees,
-        "by": by,
-        "of": of,
-        "only": only,
-        "anomaly": anomaly,
-        "unless": unless,
-    }
-    return lambda f: _register_invariant(f, component, Kind.TRANSITION, source, **options)
+    return lambda f: _register_invariant(
+        f,
+        component,
+        Kind.TRANSITION,
+        source,
+        reads=reads,
+        each=each,
+        sees=sees,
+        by=by,
+        of=of,
+        only=only,
+        anomaly=anomaly,
+        unless=unless,
+        ghosts=ghosts,
+        when=when,
+        needs=needs,
+        actions=actions,
+    )
 
 
 @with_usage_hint('"kube", start=0')
@@ -549,16 +567,21 @@ def history(
     or kind is an error. ``only`` filters by request type, verb or writer. ``needs`` is as for
     :func:`always`.
     """
-    options: dict[str, Any] = {
-        "start": start,
-        "sees": sees,
-        "by": by,
-        "of": of,
-        "only": only,
-        "ghosts": ghosts,
-    }
-    options |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _register_invariant(f, component, Kind.HISTORY, source, needs=needs, **options)
+    return lambda f: _register_invariant(
+        f,
+        component,
+        Kind.HISTORY,
+        source,
+        start=start,
+        anomaly=anomaly,
+        unless=unless,
+        sees=sees,
+        by=by,
+        of=of,
+        only=only,
+        ghosts=ghosts,
+        needs=needs,
+    )
 
 
 DEFAULT_STABLE_ROUNDS = 2
@@ -589,10 +612,17 @@ def eventually(
     ``needs(part)`` returns whether the property applies, for example whether the controllers that
     establish it are running.
     """
-    options: dict[str, Any] = {"lasting": lasting, "needs": needs, "ghosts": ghosts}
-    options |= {"anomaly": anomaly, "unless": unless}
     return lambda f: _register_invariant(
-        f, component, Kind.EVENTUALLY, source, within=within, **options
+        f,
+        component,
+        Kind.EVENTUALLY,
+        source,
+        within=within,
+        lasting=lasting,
+        needs=needs,
+        anomaly=anomaly,
+        unless=unless,
+        ghosts=ghosts,
     )
 
 
@@ -612,7 +642,14 @@ def sometimes(
     With ``each``, ``check(key, value)`` must be true for some value of the selected map.
     ``needs(part)`` returns whether the target is reachable in the run's configuration.
     """
-    options: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     return lambda f: _register_invariant(
-        f, component, Kind.SOMETIMES, source, needs=needs, **options
+        f,
+        component,
+        Kind.SOMETIMES,
+        source,
+        needs=needs,
+        reads=reads,
+        each=each,
+        ghosts=ghosts,
+        when=when,
     )

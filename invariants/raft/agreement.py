@@ -11,7 +11,6 @@ from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import has_entry
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Observation
 from wavetank.model.raft.group.observed import (
     Applied,
     BecameLeader,
@@ -68,7 +67,7 @@ def _check_leader_has_entry(leader: BecameLeader, entry: Entry, term: Term) -> I
     sees=(Committed, BecameLeader),
 )
 def leader_completeness(
-    committed: CommittedLog, seen: Observation
+    committed: CommittedLog, seen: Committed | BecameLeader
 ) -> Generator[str, None, CommittedLog]:
     """An entry committed in one term is present in the log of the leader of every later term."""
     if isinstance(seen, Committed):
@@ -88,14 +87,12 @@ def leader_completeness(
             entries=FrozenMap({**{e.index: e for e in new_entries}, **committed.entries}),
             known_in=known_in.update({e.index: seen.term for e in new_entries}),
         )
-    if isinstance(seen, BecameLeader):
-        for index, entry in committed.entries.items():
-            violations = tuple(_check_leader_has_entry(seen, entry, committed.known_in[index]))
-            if violations:
-                yield from violations
-                break
-        return evolve(committed, leaders=committed.leaders.set(seen.term, seen))
-    return committed
+    for index, entry in committed.entries.items():
+        violations = tuple(_check_leader_has_entry(seen, entry, committed.known_in[index]))
+        if violations:
+            yield from violations
+            break
+    return evolve(committed, leaders=committed.leaders.set(seen.term, seen))
 
 
 @frozen
@@ -133,7 +130,7 @@ def _check_snapshot_contents(
     sees=(Applied, Crashed, Restarted, Restored),
 )
 def state_machine_safety(
-    applied: AppliedLog, seen: Observation
+    applied: AppliedLog, seen: Applied | Crashed | Restarted | Restored
 ) -> Generator[str, None, AppliedLog]:
     """No two members apply different entries at one index, and each applies in order without
     gaps.
@@ -148,8 +145,6 @@ def state_machine_safety(
                 f"although it had already applied index {applied.upto[seen.member]}"
             )
         return evolve(applied, upto=applied.upto.set(seen.member, seen.snapshot.index))
-    if not isinstance(seen, Applied):
-        return applied
     expected = applied.upto.get(seen.member, 0) + 1
     indexes = [entry.index for entry in seen.entries]
     if indexes != list(range(expected, expected + len(indexes))):

@@ -18,6 +18,7 @@ from wavetank.invariants.raft.quorums import (
     changed_nodes,
     is_quorum,
     members_of,
+    nodes_of,
 )
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Observation
@@ -33,26 +34,20 @@ from wavetank.model.semantic_types import Ascending, MemberId, Term
 def raft_one_leader_per_term(members: Members) -> Iterator[str]:
     """No two members are leaders of the same term at the same time."""
     leaders: dict[int, int] = {}
-    for member in members.values():
-        memory = member.memory
-        if memory is not None and memory.node.role is Role.LEADER:
-            other = leaders.setdefault(memory.node.term, memory.node.id)
-            if other != memory.node.id:
-                yield (
-                    f"members {other} and {memory.node.id} are both leader in term "
-                    f"{memory.node.term}"
-                )
+    for node in nodes_of(members):
+        if node.role is Role.LEADER:
+            other = leaders.setdefault(node.term, node.id)
+            if other != node.id:
+                yield f"members {other} and {node.id} are both leader in term {node.term}"
 
 
 @history(
     "raft", source="Raft paper, figure 3: election safety", start=FrozenMap(), sees=(BecameLeader,)
 )
 def election_safety(
-    leaders: FrozenMap[Term, MemberId], seen: Observation
+    leaders: FrozenMap[Term, MemberId], seen: BecameLeader
 ) -> Generator[str, None, FrozenMap[Term, MemberId]]:
     """At most one leader is elected in a given term, over the whole run."""
-    if not isinstance(seen, BecameLeader):
-        return leaders
     other = leaders.get(seen.term)
     if other is not None and other != seen.member:
         yield f"members {other} and {seen.member} were both elected leader in term {seen.term}"

@@ -8,6 +8,7 @@ from wavetank.invariants.invariant import always
 from wavetank.invariants.raft.quorums import (
     Members,
     members_of,
+    nodes_of,
     voters_in,
 )
 from wavetank.model.raft.conf_change import Configuration
@@ -51,15 +52,12 @@ def raft_config_is_well_formed(member_id: MemberId, member: Member) -> Iterator[
 def raft_configs_match_at_same_applied_index(members: Members) -> Iterator[str]:
     """Members with the same applied index have the same configuration."""
     by_applied_index: dict[int, tuple[int, Configuration]] = {}
-    for member_id, member in members.items():
-        if member.memory is None:
-            continue
-        node = member.memory.node
+    for node in nodes_of(members):
         applied = node.applied if node.unstable.snapshot is None else node.unstable.snapshot.index
-        other, configuration = by_applied_index.setdefault(applied, (member_id, node.configuration))
+        other, configuration = by_applied_index.setdefault(applied, (node.id, node.configuration))
         if configuration is not node.configuration and configuration != node.configuration:
             yield (
-                f"members {other} and {member_id} have both applied index {applied}, but their "
+                f"members {other} and {node.id} have both applied index {applied}, but their "
                 f"configurations differ: {configuration.sentence()} versus "
                 f"{node.configuration.sentence()}"
             )

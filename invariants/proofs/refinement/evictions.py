@@ -12,7 +12,12 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.kube.oracle.disruption_budgets import desired_healthy, pods_covered_by
+from wavetank.invariants.kube.oracle.disruption_budgets import (
+    DELETION_TIMEOUT,
+    desired_healthy,
+    pods_covered_by,
+)
+from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.proofs.evictions import evictions
 from wavetank.invariants.proofs.language.interpreter import ConcreteState, Execution
@@ -25,9 +30,6 @@ from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.frozen_map import FrozenMap
-
-DISRUPTION_CONTROLLER = "disruption-controller"
-DELETION_TIMEOUT = 120
 
 
 @frozen

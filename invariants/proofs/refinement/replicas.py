@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
+from wavetank.invariants.kube.oracle.names import EXPECTATIONS_TIMEOUT, REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import is_active_for
 from wavetank.invariants.proofs.language.interpreter import ConcreteState, Execution
@@ -29,7 +29,6 @@ from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 
 BURST_REPLICAS = 500
-EXPECTATIONS_TIMEOUT = 300
 
 
 @frozen
