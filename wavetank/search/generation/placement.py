@@ -37,13 +37,15 @@ def _host_port_list(number: int = 80, **fields: str) -> list[Manifest]:
     return [{"containerPort": number, "hostPort": number, **fields}]
 
 
-def _required_node_affinity(*terms: Manifest) -> Manifest:
+def required_node_affinity(*terms: Manifest) -> Manifest:
+    """Return the rule that a node must match one of the terms."""
     return {
         "affinity": {"nodeAffinity": {REQUIRED_TERMS_FIELD: {"nodeSelectorTerms": list(terms)}}}
     }
 
 
-def _preferred_node_affinity(*weighted: tuple[int, Manifest]) -> Manifest:
+def preferred_node_affinity(*weighted: tuple[int, Manifest]) -> Manifest:
+    """Return the rule that prefers nodes which match the terms, each with its weight."""
     terms = [{"weight": weight, "preference": term} for weight, term in weighted]
     return {"affinity": {"nodeAffinity": {PREFERRED_TERMS_FIELD: terms}}}
 
@@ -89,20 +91,20 @@ NODE_SELECTION_RULES: PlacementRules = {
     "pool": {"nodeSelector": {"pool": "web"}},
     "on n1": {"nodeSelector": {HOSTNAME_LABEL: "n1"}},
     "on n2": {"nodeSelector": {HOSTNAME_LABEL: "n2"}},
-    "zone a": _required_node_affinity(match_expression_selector(ZONE_LABEL, "In", "zone-a")),
-    "not zone a": _required_node_affinity(match_expression_selector(ZONE_LABEL, "NotIn", "zone-a")),
-    "any pool": _required_node_affinity(match_expression_selector("pool", "Exists")),
-    "no pool": _required_node_affinity(match_expression_selector("pool", "DoesNotExist")),
-    "rank above 1": _required_node_affinity(match_expression_selector("rank", "Gt", "1")),
-    "rank below 2": _required_node_affinity(match_expression_selector("rank", "Lt", "2")),
-    "not n1": _required_node_affinity(_EXCLUDE_NODE_N1_TERM),
-    "pool or not n1": _required_node_affinity(
+    "zone a": required_node_affinity(match_expression_selector(ZONE_LABEL, "In", "zone-a")),
+    "not zone a": required_node_affinity(match_expression_selector(ZONE_LABEL, "NotIn", "zone-a")),
+    "any pool": required_node_affinity(match_expression_selector("pool", "Exists")),
+    "no pool": required_node_affinity(match_expression_selector("pool", "DoesNotExist")),
+    "rank above 1": required_node_affinity(match_expression_selector("rank", "Gt", "1")),
+    "rank below 2": required_node_affinity(match_expression_selector("rank", "Lt", "2")),
+    "not n1": required_node_affinity(_EXCLUDE_NODE_N1_TERM),
+    "pool or not n1": required_node_affinity(
         match_expression_selector("pool", "Exists"), _EXCLUDE_NODE_N1_TERM
     ),
-    "pool and not n1": _required_node_affinity(
+    "pool and not n1": required_node_affinity(
         match_expression_selector("pool", "Exists") | _EXCLUDE_NODE_N1_TERM
     ),
-    "empty term": _required_node_affinity({}),
+    "empty term": required_node_affinity({}),
 }
 
 TOLERATION_RULES: PlacementRules = {
@@ -200,11 +202,11 @@ def preference_rules(labels: Manifest) -> PlacementRules:
 
     pool, soft = match_expression_selector("pool", "In", "web"), "ScheduleAnyway"
     return {
-        "prefers pool": _preferred_node_affinity((1, pool)),
-        "prefers zone a to pool": _preferred_node_affinity(
+        "prefers pool": preferred_node_affinity((1, pool)),
+        "prefers zone a to pool": preferred_node_affinity(
             (10, pool), (50, match_expression_selector(ZONE_LABEL, "In", "zone-a"))
         ),
-        "prefers not n1": _preferred_node_affinity((100, _EXCLUDE_NODE_N1_TERM)),
+        "prefers not n1": preferred_node_affinity((100, _EXCLUDE_NODE_N1_TERM)),
         "prefers near host": prefers("podAffinity", 10, HOSTNAME_LABEL),
         "prefers near zone": prefers("podAffinity", 50, ZONE_LABEL),
         "prefers away host": prefers("podAntiAffinity", 100, HOSTNAME_LABEL),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.containers import add_container_features
-from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.placement import add_placement_features
 
 
@@ -34,3 +34,12 @@ def pod_template(
     if choices.flag("annotated", 6):
         metadata["annotations"] = {"example.com/team": "web"}
     return {"metadata": metadata, "spec": spec}
+
+
+def replicated_spec(choices: Choices, draft: ClusterDraft, *replicas: int) -> Manifest:
+    """Return the spec of a workload with ``LABELS`` and one of these replica counts."""
+    return {
+        "replicas": choices.pick("replicas", *replicas),
+        "selector": {"matchLabels": LABELS},
+        "template": pod_template(choices, draft, LABELS),
+    }

@@ -6,18 +6,13 @@ from wavetank.search.generation.bound_pods import run_only_controllers
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import LABELS, ClusterDraft
 from wavetank.search.generation.nodes import add_nodes
-from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.pods import replicated_spec
 from wavetank.search.generation.policies import add_service
 
 
 def _add_workload(choices: Choices, draft: ClusterDraft, *kinds: str) -> None:
     add_nodes(choices, draft, ("a",))
-    web = choices.within("web")
-    spec = {
-        "replicas": web.pick("replicas", 1, 2),
-        "selector": {"matchLabels": LABELS},
-        "template": pod_template(web, draft, LABELS),
-    }
+    spec = replicated_spec(choices.within("web"), draft, 1, 2)
     draft.add(choices.pick("plane.kind", *kinds), "web", spec=spec)
 
 

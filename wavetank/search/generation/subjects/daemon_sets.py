@@ -6,6 +6,11 @@ from wavetank.model.api.selectors import Taint
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes, node_manifest
+from wavetank.search.generation.placement import (
+    match_expression_selector,
+    preferred_node_affinity,
+    required_node_affinity,
+)
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_quota
 from wavetank.search.generation.revisions import (
@@ -70,15 +75,15 @@ def daemon_set(choices: Choices, draft: ClusterDraft) -> None:
         add_quota(choices.within("quota"), draft)
 
 
-def _node_affinity(form: str) -> Manifest | None:
-    in_pool = {"matchExpressions": [{"key": "pool", "operator": "In", "values": ["web"]}]}
-    by_name = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["n2"]}]}
-    terms = {"pool": [in_pool], "name": [by_name], "either": [by_name, in_pool]}.get(form)
-    if form == "preferred":
-        preference = [{"weight": 1, "preference": in_pool}]
-        return {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preference}}
-    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
-    return {"nodeAffinity": required} if terms else None
+_IN_POOL = match_expression_selector("pool", "In", "web")
+_BY_NAME = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["n2"]}]}
+_NODE_AFFINITIES: dict[str, Manifest] = {
+    "": {"affinity": None},
+    "pool": required_node_affinity(_IN_POOL),
+    "name": required_node_affinity(_BY_NAME),
+    "either": required_node_affinity(_BY_NAME, _IN_POOL),
+    "preferred": preferred_node_affinity((1, _IN_POOL)),
+}
 
 
 def daemon_set_nodes(choices: Choices, draft: ClusterDraft) -> None:
@@ -87,9 +92,7 @@ def daemon_set_nodes(choices: Choices, draft: ClusterDraft) -> None:
     web, nodes = choices.within("web"), choices.within("nodes")
     spec |= {
         "nodeSelector": {"pool": "web"} if web.flag("nodeSelector") else None,
-        "affinity": _node_affinity(
-            web.pick("affinity", *[""] * 6, "pool", "name", "either", "preferred")
-        ),
+        **web.choose("affinity", _NODE_AFFINITIES, first=6),
         "tolerations": [web.choose("toleration", TOLERATIONS, first=3)],
         "hostNetwork": web.flag("hostNetwork", 4) or None,
     }

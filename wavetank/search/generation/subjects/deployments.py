@@ -16,6 +16,7 @@ from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraf
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_policies
+from wavetank.search.generation.subjects.ownership import PROPAGATION_POLICIES
 from wavetank.search.generation.subjects.replica_sets import (
     add_controller_settings,
     add_metadata_patches,
@@ -86,8 +87,9 @@ def _add_replica_set_edits(draft: ClusterDraft) -> None:
             }
         },
     )
-    policies = ("Background", "Foreground", "Orphan")
-    draft.extend("deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in policies))
+    draft.extend(
+        "deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in PROPAGATION_POLICIES)
+    )
 
 
 def _add_earlier_revision(

@@ -105,21 +105,12 @@ def _indexed_job_fields(choices: Choices, *limits: int | None) -> Manifest:
     return spec | {"successPolicy": rules and {"rules": rules}}
 
 
-def _add_job(
-    choices: Choices,
-    draft: ClusterDraft,
-    spec: Manifest,
-    name: str = "work",
-    namespace: str = "default",
-) -> None:
+def _add_job(choices: Choices, draft: ClusterDraft, spec: Manifest) -> None:
     ttl = choices.pick("ttl", *(None,) * 5, 0, 20)
     if ttl is not None:
         draft.controllers.add(TTL_CONTROLLER)
-    metadata = {
-        "namespace": namespace,
-        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None,
-    }
-    draft.add("Job", name, metadata=metadata, spec=spec | {"ttlSecondsAfterFinished": ttl})
+    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
+    draft.add("Job", "work", metadata=metadata, spec=spec | {"ttlSecondsAfterFinished": ttl})
     draft.settings["begins"] = START_TIME
 
 

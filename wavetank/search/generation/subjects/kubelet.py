@@ -15,6 +15,10 @@ from wavetank.search.generation.behaviours import (
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, build_manifest
 from wavetank.search.generation.nodes import node_manifest
+from wavetank.search.generation.placement import (
+    match_expression_selector,
+    required_node_affinity,
+)
 from wavetank.search.generation.pods import plain_pod_spec
 
 MIB = 1024**2
@@ -138,17 +142,11 @@ def container_probes(choices: Choices, draft: ClusterDraft) -> None:
     add_bare_pod(choices, draft, "a", spec)
 
 
-def _required_affinity(operator: str) -> Manifest:
-    term = {"matchExpressions": [{"key": "disk", "operator": operator, "values": ["ssd"]}]}
-    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}
-    return {"affinity": {"nodeAffinity": required}}
-
-
 NODE_REQUIREMENTS: dict[str, Manifest] = {
     "none": {},
     "selector": {"nodeSelector": {"disk": "ssd"}},
-    "affinity": _required_affinity("In"),
-    "antiAffinity": _required_affinity("NotIn"),
+    "affinity": required_node_affinity(match_expression_selector("disk", "In", "ssd")),
+    "antiAffinity": required_node_affinity(match_expression_selector("disk", "NotIn", "ssd")),
 }
 
 

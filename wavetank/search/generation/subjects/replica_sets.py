@@ -10,7 +10,7 @@ from wavetank.search.generation.bound_pods import allow_finalizer_removal, allow
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes, node_manifest
-from wavetank.search.generation.pods import plain_pod_spec, pod_template
+from wavetank.search.generation.pods import plain_pod_spec, pod_template, replicated_spec
 from wavetank.search.generation.policies import add_policies, add_quota
 
 GARBAGE_COLLECTOR = "garbage-collector"
@@ -146,12 +146,7 @@ def scale_down(choices: Choices, draft: ClusterDraft) -> None:
     # One digit per node: the number of pods that it can hold.
     capacities = choices.pick("nodes.capacities", "9", "99", "19", "21", "2")
     draft.nodes += (node_manifest(f"n{n}", pods=int(pods)) for n, pods in enumerate(capacities, 1))
-    web = choices.within("web")
-    spec = {
-        "replicas": web.pick("replicas", 2, 3, 3, 4, 1),
-        "selector": {"matchLabels": LABELS},
-        "template": pod_template(web, draft, LABELS),
-    }
+    spec = replicated_spec(choices.within("web"), draft, 2, 3, 3, 4, 1)
     if choices.flag("plane.deployment"):
         draft.add("Deployment", "web", spec=spec)
     else:

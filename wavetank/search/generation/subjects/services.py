@@ -16,7 +16,7 @@ from wavetank.search.generation.bound_pods import (
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes, node_manifest
-from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.pods import replicated_spec
 
 ENDPOINT_SLICE_CONTROLLER, ENDPOINTS_CONTROLLER = "endpointslice-controller", "endpoint-controller"
 
@@ -173,12 +173,7 @@ def slice_packing(choices: Choices, draft: ClusterDraft) -> None:
 def workload_service(choices: Choices, draft: ClusterDraft) -> None:
     """A Service in front of a workload that rolls out, or whose pods keep their names."""
     add_nodes(choices, draft)
-    web = choices.within("web")
-    spec = {
-        "replicas": web.pick("replicas", 1, 2),
-        "selector": {"matchLabels": LABELS},
-        "template": pod_template(web, draft, LABELS),
-    }
+    spec = replicated_spec(choices.within("web"), draft, 1, 2)
     if choices.flag("plane.statefulSet"):
         draft.add("StatefulSet", "web", spec=spec | {"serviceName": "web"})
     else:
