@@ -12,6 +12,7 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.support.relations import group_pairs
+from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS, job_spec_of
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod, PodSpec
@@ -353,13 +354,12 @@ def has_faulty_script(config: KubeConfig) -> bool:
     return any(
         read_hook(each, POST_START).fails or ignores_sigterm(spec, each)
         for spec in specs
-        for each in (*spec.init_containers, *spec.containers)
+        for each in all_containers(spec)
     )
 
 
 def _has_probes(workload: Any) -> bool:
-    spec = _pod_spec(workload)
-    containers = (*spec.init_containers, *spec.containers)
+    containers = all_containers(_pod_spec(workload))
     return any(c.readiness_probe or c.liveness_probe or startup_probe(c) for c in containers)
 
 
@@ -375,8 +375,7 @@ def _pod_spec(workload: Any) -> PodSpec:
 
 
 def _images_of(workload: Any) -> set[str]:
-    spec = _pod_spec(workload)
-    return {each.image for each in (*spec.init_containers, *spec.containers)}
+    return {each.image for each in all_containers(_pod_spec(workload))}
 
 
 def _has_behaviour(config: KubeConfig, workload: Any) -> bool:
@@ -397,8 +396,7 @@ def _default_ranges(config: KubeConfig, workload: Any, observed: int | None) -> 
     spec = _pod_spec(workload)
     shutdown = min(DEFAULT_MAX_SECONDS[SHUTDOWN], spec.termination_grace_period_seconds)
     if spec.restart_policy == "Always":
-        containers = (*spec.init_containers, *spec.containers)
-        limits = (n for each in containers for n in startup_limits(each))
+        limits = (n for each in all_containers(spec) for n in startup_limits(each))
         startup = min((DEFAULT_MAX_SECONDS[STARTUP] if observed is None else observed, *limits))
         return {STARTUP: Range(0, startup), SHUTDOWN: Range(0, shutdown)}
     deadlines = [spec.rest.get("activeDeadlineSeconds")]

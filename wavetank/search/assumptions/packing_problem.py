@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 
 from attrs import evolve
 
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.feasibility import (
     Feasible,
     PlacementProblem,
@@ -115,11 +116,9 @@ class PackingProblem:
                 -len(zone[domain.nodes[0]]),
             )
 
-        classes: dict[Hashable, Domain] = {}
-        for domain in sorted(self.domains, key=order):
-            if any(any(admitted[name]) for name in domain.nodes):
-                classes.setdefault((members[domain], zone[domain.nodes[0]]), domain)
-        return list(classes.values())
+        usable = (each for each in self.domains if any(any(admitted[name]) for name in each.nodes))
+        classes = group_by(sorted(usable, key=order), lambda e: (members[e], zone[e.nodes[0]]))
+        return [first for first, *_ in classes.values()]
 
     def upper_bound(self, workload: str, domain: Domain) -> int:
         """Return how many of its pods fit in the domain if no other movable pod exists.

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.support.relations import group_pairs, reachable
 from wavetank.invariants.feasibility.problem import affinity_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import with_needed_workloads
@@ -70,16 +70,16 @@ class ObjectDependencyGraph:
         self._manifests = manifests
         self._objects = {kind_and_key_of(obj): obj for obj in manifests.objects}
         self._workloads = all_pod_sources(manifests)
-        self._needs: dict[str, set[str]] = {}
-        for name, other in _dependency_edges(manifests):
-            self._needs.setdefault(name, set()).add(other)
+        self._needs = group_pairs(_dependency_edges(manifests))
 
     def dependents(self, names: Collection[str]) -> set[str]:
         """Return the objects that need one of these."""
         objects = filter(None, map(self._objects.get, names))
         namespaces = {namespace_of(obj) for obj in objects if obj.kind in IMPLICIT_DEPENDENCY_KINDS}
         found = {w.kind_and_key for w in self._workloads if namespaces & {"", w.namespace}}
-        return found | {name for name, needs in self._needs.items() if not needs.isdisjoint(names)}
+        return found | {
+            name for name, needs in self._needs.items() if any(each in names for each in needs)
+        }
 
     def around(self, names: Iterable[str], *, with_competitors: bool = True) -> set[str]:
         """Return these objects with all that they need.

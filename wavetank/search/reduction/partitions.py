@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import has_load_or_need
 from wavetank.manifests.inventory.workloads import (
@@ -90,11 +91,11 @@ def _partition_config(config: KubeConfig, members: list[Workload], linked: list[
 
 def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload], list[Any]]]:
     """Yield each set of workloads linked by Services or budgets, with those objects."""
-    links: dict[str, list[tuple[Any, tuple[Workload, ...]]]] = {}
-    for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
-        selected = selected_workloads(manifests, obj)
-        for workload in selected:
-            links.setdefault(workload.title, []).append((obj, selected))
+    selecting = (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget"))
+    selections = [(obj, selected_workloads(manifests, obj)) for obj in selecting]
+    links = group_pairs(
+        (each.title, (obj, selected)) for obj, selected in selections for each in selected
+    )
     visited: set[str] = set()
     for first in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         members, objects, pending = [], {}, [first]

@@ -35,7 +35,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from copy import copy
 from fnmatch import fnmatchcase
-from functools import lru_cache
+from functools import lru_cache, partial
 from random import Random
 from typing import Any
 
@@ -44,7 +44,7 @@ import attrs
 from wavetank.core.runs.fair_schedule import FairSchedule, StepOrder
 from wavetank.core.runs.guards import GuardCache
 from wavetank.core.runs.request_sites import request_site_of
-from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
 from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.cluster.api_requests import configured_requests
@@ -220,25 +220,15 @@ class ScenarioPlayer:
         self._settle()
         self._failing = None
 
-    def _edit(self, number: str) -> None:
+    def _edit(self, number: str, *, is_revert: bool = False) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self._perform_edit(
-                "edit", int(number), resolve_action_targets(edit.make, self.run.state)
-            )
-
-    def _revert(self, number: str) -> None:
-        if edit := self.cluster.edits.get(int(number)):
-            self._perform_edit(
-                "revert", int(number), resolve_action_targets(edit.revert, self.run.state)
-            )
-
-    def _perform_edit(self, name: str, number: int, actions: Iterable[Action]) -> None:
-        plane = self.run.state
-        self._take_and_send_requests(actions)
-        if self.run.state is not plane:
-            self.met |= disturbances_per_phase(
-                plane, name, describe_edit_detail(self.cluster.recipe, number)
-            )
+            name, actions = ("revert", edit.revert) if is_revert else ("edit", edit.make)
+            plane = self.run.state
+            self._take_and_send_requests(resolve_action_targets(actions, plane))
+            if self.run.state is not plane:
+                self.met |= disturbances_per_phase(
+                    plane, name, describe_edit_detail(self.cluster.recipe, int(number))
+                )
 
     def _record_disturbance(self, name: str, detail: str) -> None:
         self.met |= disturbances_per_phase(self.run.state, name, detail)
@@ -379,9 +369,8 @@ class ScenarioPlayer:
 
     def _step_if_enabled(self, action: Action) -> None:
         """Take an action if it is enabled and no invariant is violated, regardless of holds."""
-        run = self.run
-        if not run.findings and why_not_enabled(run.model, run.state, action) is None:
-            run.step(action)
+        if not self.run.findings:
+            self.run.try_step(action)
 
     def _is_held(self, action: Action) -> bool:
         if self._delayed and isinstance(action, OfProgram):  # noqa: SIM102
@@ -435,7 +424,7 @@ _COMMAND_HANDLERS: dict[str, Callable[..., None]] = {
     "at": ScenarioPlayer._at,
     "fail_once": ScenarioPlayer._fail_once,
     "edit": ScenarioPlayer._edit,
-    "revert": ScenarioPlayer._revert,
+    "revert": partial(ScenarioPlayer._edit, is_revert=True),
     "requests": ScenarioPlayer._send_requests,
     "order": ScenarioPlayer._set_order,
     "walk": ScenarioPlayer._walk,

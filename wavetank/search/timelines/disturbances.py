@@ -8,6 +8,7 @@ from typing import Any
 from attrs import astuple
 
 from wavetank.core.runs.run import Run
+from wavetank.core.support.relations import group_by
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.placeholders import next_rollout_image
@@ -96,10 +97,8 @@ def _actions_per_distinct_target(
     )
     if len(plane.objects("Pod")) <= MAX_DISTINCT_PODS:
         return actions
-    first_by_target: dict[Hashable, Action] = {}
-    for action in actions:
-        first_by_target.setdefault(_action_target_key(plane, action), action)
-    return first_by_target.values()
+    by_target = group_by(actions, lambda action: _action_target_key(plane, action))
+    return [first for first, *_ in by_target.values()]
 
 
 def _action_target_key(plane: ControlPlane, action: Any) -> Hashable:
@@ -114,9 +113,7 @@ def _action_target_key(plane: ControlPlane, action: Any) -> Hashable:
 def _rollout_actions(plane: ControlPlane, rule: Row[Any], state: Any) -> Iterator[Action]:
     """Yield rollouts of each workload, to other versions of its own image if there are many."""
     workloads, images = rule.domains(state)
-    by_repository: dict[str, list[str]] = {}
-    for image in images:
-        by_repository.setdefault(image_repository(image), []).append(image)
+    by_repository = group_by(images, image_repository)
     for name in workloads:
         workload = plane.stored_object(*parse_workload_name(name))
         if workload is None:

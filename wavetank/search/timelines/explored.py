@@ -39,8 +39,7 @@ class ExploredStates:
                 passed.append(((action, view), progress()))
             subject.take(action)
         else:
-            for action in recovery_steps(subject, is_brief=True):
-                subject.take(action)
+            subject.take_all(recovery_steps(subject, is_brief=True))
             subject.finish(False)
             skipped = 0, 0
         # Where a cluster that never becomes quiet is left depends on the timeline's beginning.

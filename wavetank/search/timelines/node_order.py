@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import EndpointSlice
@@ -24,14 +25,17 @@ def node_rank(
     They are ranked by their share of the endpoints of a ``claimed`` Service, then by their share of
     a replicated workload's pods, and then by their number of pods.
     """
-    services: defaultdict[str, list[NodeName]] = defaultdict(list)
-    for each in plane.objects(EndpointSlice):
-        if (key := slice_service_key(each)) in claimed:
-            services[key] += (endpoint.node_name for endpoint in each.endpoints)
-    workloads: defaultdict[str, list[NodeName]] = defaultdict(list)
-    for pod in plane.objects(Pod):
-        if (owner := controller_of(pod)) is not None and owner.kind != "DaemonSet":
-            workloads[owner.uid].append(pod.spec.node_name)
+    services = group_pairs(
+        (key, endpoint.node_name)
+        for each in plane.objects(EndpointSlice)
+        if (key := slice_service_key(each)) in claimed
+        for endpoint in each.endpoints
+    )
+    workloads = group_pairs(
+        (owner.uid, pod.spec.node_name)
+        for pod in plane.objects(Pod)
+        if (owner := controller_of(pod)) is not None and owner.kind != "DaemonSet"
+    )
     scores = (
         _largest_shares(services.values()),
         _largest_shares(nodes for nodes in workloads.values() if len(nodes) > 1),

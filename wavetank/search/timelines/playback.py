@@ -183,19 +183,16 @@ def play_disturbances(subject: TimelineTarget, timeline: Timeline) -> bool:
 def advance_to_point(subject: TimelineTarget, point: SchedulePoint) -> Action | None:
     """Follow the fair schedule to a place. Return the request that is next there, if it is one."""
     steps = settle_and_recovery_steps(subject)
-    for action in islice(steps, point.after):
-        subject.take(action)
+    subject.take_all(islice(steps, point.after))
     next_action = next(steps, None) if point.is_early or point.small_steps is not None else None
     if isinstance(next_action, PassTime):
         if point.is_early and next_action.seconds > 1:
             subject.take(PassTime(next_action.seconds - 1))
-            for action in subject.schedule.work():
-                subject.take(action)
+            subject.take_all(subject.schedule.work())
     elif next_action is not None and point.small_steps is not None:
         transitions = subject.run.model.transitions(subject.run.state, next_action)
         *before, request = (small for small, _ in islice(transitions, point.small_steps + 1))
-        for action in before:
-            subject.take(action)
+        subject.take_all(before)
         return request
     return None
 
@@ -207,8 +204,7 @@ def apply_disturbance(
     if isinstance(disturbance, RuleChoice):
         return subject.call(disturbance)
     if isinstance(disturbance, HealFaults):
-        for action in subject.schedule.heal():
-            subject.take(action)
+        subject.take_all(subject.schedule.heal())
     elif why_not_enabled(subject.run.model, subject.run.state, disturbance) is None:
         before = control_plane_of(subject.run.state)
         subject.take(disturbance)
@@ -255,8 +251,7 @@ def settle_and_recover(
 
 def settle_and_recover_briefly(subject: TimelineTarget) -> None:
     """Like :func:`settle_and_recover`, but keep the recovery brief unless a deadline is pending."""
-    for action in settle_and_recovery_steps(subject, is_brief=True):
-        subject.take(action)
+    subject.take_all(settle_and_recovery_steps(subject, is_brief=True))
 
 
 def settle_and_recovery_steps(

@@ -7,20 +7,20 @@ that has converged, and only if their nodes are neighbours in the order of the n
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Hashable
 from typing import Any, cast
 
 from attrs import astuple
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.core.variants.convergence import pending_work
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.api.node import Node
+from wavetank.model.api.node import ZONE_LABEL, Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
-
-_HOSTNAME, _ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 _ASYMMETRIC_KINDS = ("Job", "CronJob", "HorizontalPodAutoscaler", "PersistentVolume")
 """These start or remove pods later, or tie them to nodes."""
@@ -47,7 +47,7 @@ def without_symmetric_targets(plane: ControlPlane, actions: list[Action]) -> lis
 def _is_movable(pod: Pod) -> bool:
     """Return whether a pod is ready, and its spec prefers no node by a name or a zone."""
     owner, spec = controller_of(pod), pod.spec
-    is_pinned = owner is None or spec.node_selector.keys() & {_HOSTNAME, _ZONE}
+    is_pinned = owner is None or spec.node_selector.keys() & {HOSTNAME_LABEL, ZONE_LABEL}
     has_affinity = spec.affinity is not None and spec.affinity.node_affinity is not None
     is_free = not is_pinned and (not has_affinity or (owner and owner.kind) == "DaemonSet")
     return is_free and bool(pod.status.ready) and pod.metadata.deletion_timestamp is None
@@ -61,18 +61,23 @@ def _role(pod: Pod) -> str:
 
 def _node_classes(plane: ControlPlane) -> dict[str, Hashable]:
     """Return, by node, the first of the adjacent nodes that are equal and run equal pods."""
-    nodes, roles = plane.objects(Node), defaultdict[str, list[str]](list)
-    for pod in plane.objects(Pod):
-        roles[pod.spec.node_name].append(_role(pod))
-    zones = Counter(node.metadata.labels.get(_ZONE) for node in nodes)
+    nodes = plane.objects(Node)
+    roles = group_pairs((pod.spec.node_name, _role(pod)) for pod in plane.objects(Pod))
+    zones = Counter(node.metadata.labels.get(ZONE_LABEL) for node in nodes)
     classes: dict[str, Hashable] = {}
     previous, first = None, ""
     for node in sorted(nodes, key=lambda each: each.metadata.name):
         name, labels = node.metadata.name, dict(node.metadata.labels.items())
-        labels.pop(_HOSTNAME, None)
-        if zones[labels.get(_ZONE)] == 1:
-            labels.pop(_ZONE, None)
-        view = labels, node.spec, node.status.allocatable, node.status.ready, sorted(roles[name])
+        labels.pop(HOSTNAME_LABEL, None)
+        if zones[labels.get(ZONE_LABEL)] == 1:
+            labels.pop(ZONE_LABEL, None)
+        view = (
+            labels,
+            node.spec,
+            node.status.allocatable,
+            node.status.ready,
+            sorted(roles.get(name, ())),
+        )
         previous, first = view, first if view == previous else name
         classes[name] = "node", first
     return classes

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any
 
 from wavetank.core.proofs.refinement import is_refinement
@@ -86,6 +86,11 @@ class TimelineTarget:
         if run.findings:
             raise Violated
         self.schedule.note(before, action, run.state)
+
+    def take_all(self, actions: Iterable[Action]) -> None:
+        """Take the actions in turn. A lazy iterable sees the state after each one."""
+        for action in actions:
+            self.take(action)
 
     def begin(self, picks: ArgumentIndexes) -> Sequence[ArgumentIndexes]:
         """Check the initial state, and call the initializers.
