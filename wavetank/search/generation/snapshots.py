@@ -28,13 +28,12 @@ from random import Random
 from string import Template
 from typing import Any
 
-import yaml
-
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.controllers.revisions import hash_controller_revision, template_to_patch
 from wavetank.search.generation.draft import Manifest, build_manifest, manifest_to_object
+from wavetank.search.generation.yaml_data import read_yaml_data
 
 START_TIME = "2026-03-08T07:00:30Z"
 """The start of a snapshot's run, just after the clocks in New York have gone forward."""
@@ -137,9 +136,8 @@ def _trait_fragment(word: str) -> Any:
 @cache
 def _load_traits() -> dict[str, tuple[str, str]]:
     """Return the default argument and the JSON text of each trait."""
-    text = Path(__file__).with_name("snapshot_traits.yaml").read_bytes()
     traits = {}
-    for key, data in yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)).items():
+    for key, data in read_yaml_data(Path(__file__).with_name("snapshot_traits.yaml")).items():
         name, _, default = key.partition("=")
         traits[name] = default, json.dumps({"is": data} if isinstance(data, str) else data)
     return traits

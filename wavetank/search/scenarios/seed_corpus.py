@@ -29,12 +29,12 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import yaml
 from attrs import evolve, field, frozen
 
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.control_plane import with_all_controllers_enabled
 from wavetank.search.generation.literal_clusters import edit_in_stored_words
+from wavetank.search.generation.yaml_data import read_yaml_data
 
 RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
@@ -146,7 +146,7 @@ def read_scenarios(path: Path) -> list[Scenario]:
 
 def read_yaml_seeds(path: Path) -> list[Scenario]:
     """Read one YAML file of seeds. Raises ``ValueError`` if a script names an unknown edit."""
-    data = yaml.load(path.read_bytes(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    data = read_yaml_data(path)
     about = {"about": data[".about"]} if ".about" in data else {}
     return [_parse_yaml_seed(f"{path.stem}/{k}", about | v) for k, v in data.items() if k[0] != "."]
 

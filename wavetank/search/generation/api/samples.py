@@ -7,14 +7,13 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import yaml
+from wavetank.search.generation.yaml_data import read_yaml_data
 
 
 @cache
 def load_sample_file(name: str) -> Any:
     """Return the content of a file, which the caller must not modify."""
-    text = Path(__file__).with_name(f"{name}.yaml").read_text(encoding="utf-8")
-    return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    return read_yaml_data(Path(__file__).with_name(f"{name}.yaml"))
 
 
 def load_samples(section: str, namespace: str) -> list[Any]:

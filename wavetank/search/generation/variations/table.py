@@ -7,22 +7,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.draft import Manifest, deep_copy_json
-
-
-def _load_yaml(name: str) -> dict[str, Any]:
-    text = Path(__file__).with_name(name).read_text(encoding="utf-8")
-    data: dict[str, Any] = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    return data
+from wavetank.search.generation.yaml_data import read_yaml_data
 
 
 @cache
 def predefined_variations() -> Mapping[str, Mapping[str, Manifest]]:
     """Return the variations by group and name."""
-    return _load_yaml("table.yaml")
+    variations: dict[str, Any] = read_yaml_data(Path(__file__).with_name("table.yaml"))
+    return variations
 
 
 @cache
@@ -36,7 +30,7 @@ def predefined_patches() -> Mapping[str, Mapping[str, list[ObjectPatch]]]:
 
     return {
         kind: {name: [patch(kind, each) for each in bodies] for name, bodies in entries.items()}
-        for kind, entries in _load_yaml("patches.yaml").items()
+        for kind, entries in read_yaml_data(Path(__file__).with_name("patches.yaml")).items()
     }
 
 
