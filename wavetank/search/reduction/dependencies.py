@@ -11,6 +11,7 @@ import attrs
 from attrs import define, field
 
 from wavetank.core.support.relations import group_pairs, reachable
+from wavetank.invariants.feasibility.problem import anti_affinity_of
 from wavetank.manifests.inventory.cascades import declared_needs
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.affinity import label_selector_in_field, namespace_selector_of
@@ -185,8 +186,7 @@ class DependencyGraph:
         """For each workload, the topology keys and owners of the anti-affinities that select it."""
         found = defaultdict(list)
         for unit in self.workloads:
-            affinity = unit.pods[-1].spec.affinity
-            for term in affinity.pod_anti if affinity else ():
+            for term in anti_affinity_of(unit.pods[-1].spec):
                 for each in self.selected_by(term.label_selector, ""):
                     found[each].append((term.topology_key, unit))
         return found

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import group_pairs
+from wavetank.core.support.relations import group_by, group_pairs
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import has_load_or_need
 from wavetank.manifests.inventory.workloads import (
@@ -51,10 +51,7 @@ def is_large_cluster(config: KubeConfig) -> bool:
 
 def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[ClusterPartition, ...]:
     """Return one partition for each class of equal workloads, the most common first."""
-    groups: dict[Hashable, list[tuple[list[Workload], list[Any]]]] = {}
-    for members, linked in _connected_workloads(manifests):
-        signature = tuple(map(_workload_signature, members)), tuple(map(_object_signature, linked))
-        groups.setdefault(signature, []).append((members, linked))
+    groups = group_by(_connected_workloads(manifests), lambda each: _partition_signature(*each))
     partitions = []
     for group in sorted(groups.values(), key=len, reverse=True):
         titles = tuple(members[0].title for members, _ in group[1:])
@@ -109,6 +106,10 @@ def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload],
                     pending += others
         if members:
             yield members, list(objects.values())
+
+
+def _partition_signature(members: list[Workload], linked: list[Any]) -> Hashable:
+    return tuple(map(_workload_signature, members)), tuple(map(_object_signature, linked))
 
 
 def _workload_signature(workload: Workload) -> Hashable:

@@ -6,13 +6,14 @@ they include combinations that cannot occur, such as a rollout of a bare pod.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from math import comb, prod
 from random import Random
 
 from attrs import frozen
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.search.generation.choices import Scalar
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.generation.subjects import all_subjects
@@ -51,17 +52,15 @@ def combination_report(
     covered: Iterable[Combination], subjects: Collection[str] = ()
 ) -> tuple[CombinationCoverage, ...]:
     """Count the covered combinations of each kind, in these subjects or else in all."""
-    parts: dict[Combination, list[Combination]] = defaultdict(list)
-    for each in covered:
-        # A combination begins with its kind and its subject.
-        parts[each[:2]].append(each[2:])
+    # A combination begins with its kind and its subject.
+    parts = group_pairs((each[:2], each[2:]) for each in covered)
     reached: Counter[str] = Counter()
     total: Counter[str] = Counter()
     for subject in subjects or all_subjects():
         values, edited, phases = _subject_dimensions(subject)
         features = {name for name, _ in values}
         total[FEATURE_VALUE] += len(values)
-        reached[FEATURE_VALUE] += len(values.intersection(parts[FEATURE_VALUE, subject]))
+        reached[FEATURE_VALUE] += len(values.intersection(parts.get((FEATURE_VALUE, subject), ())))
         factors: dict[str, Sequence[Collection[str]]] = {
             FEATURE_PAIR: (features, features),
             DISTURBANCE_X_PHASE: (DISTURBANCE_COMMANDS, phases),
@@ -72,7 +71,7 @@ def combination_report(
             total[kind] += comb(len(features), 2) if kind == FEATURE_PAIR else prod(map(len, axes))
             reached[kind] += sum(
                 all(part in axis for part, axis in zip(each, axes, strict=True))
-                for each in parts[kind, subject]
+                for each in parts.get((kind, subject), ())
             )
     return tuple(CombinationCoverage(kind, reached[kind], n) for kind, n in total.items())
 
