@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, TypeAlias
 
+from wavetank.model.api.affinity import PREFERRED_TERMS_FIELD, REQUIRED_TERMS_FIELD
+from wavetank.model.api.node import ZONE_LABEL
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
-from wavetank.search.generation.nodes import GPU_RESOURCE, HOSTNAME_LABEL, ZONE_LABEL
+from wavetank.search.generation.nodes import GPU_RESOURCE
 
 PlacementRules: TypeAlias = Mapping[str, Manifest]
-
-REQUIRED_AFFINITY_KEY = "requiredDuringSchedulingIgnoredDuringExecution"
-PREFERRED_AFFINITY_KEY = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def match_expression_selector(key: str, operator: str, *values: str) -> Manifest:
@@ -37,15 +37,17 @@ def _host_port_list(number: int = 80, **fields: str) -> list[Manifest]:
     return [{"containerPort": number, "hostPort": number, **fields}]
 
 
-def _required_node_affinity(*terms: Manifest) -> Manifest:
+def required_node_affinity(*terms: Manifest) -> Manifest:
+    """Return the rule that a node must match one of the terms."""
     return {
-        "affinity": {"nodeAffinity": {REQUIRED_AFFINITY_KEY: {"nodeSelectorTerms": list(terms)}}}
+        "affinity": {"nodeAffinity": {REQUIRED_TERMS_FIELD: {"nodeSelectorTerms": list(terms)}}}
     }
 
 
-def _preferred_node_affinity(*weighted: tuple[int, Manifest]) -> Manifest:
+def preferred_node_affinity(*weighted: tuple[int, Manifest]) -> Manifest:
+    """Return the rule that prefers nodes which match the terms, each with its weight."""
     terms = [{"weight": weight, "preference": term} for weight, term in weighted]
-    return {"affinity": {"nodeAffinity": {PREFERRED_AFFINITY_KEY: terms}}}
+    return {"affinity": {"nodeAffinity": {PREFERRED_TERMS_FIELD: terms}}}
 
 
 def _toleration_fragment(**toleration: str) -> Manifest:
@@ -89,20 +91,20 @@ NODE_SELECTION_RULES: PlacementRules = {
     "pool": {"nodeSelector": {"pool": "web"}},
     "on n1": {"nodeSelector": {HOSTNAME_LABEL: "n1"}},
     "on n2": {"nodeSelector": {HOSTNAME_LABEL: "n2"}},
-    "zone a": _required_node_affinity(match_expression_selector(ZONE_LABEL, "In", "zone-a")),
-    "not zone a": _required_node_affinity(match_expression_selector(ZONE_LABEL, "NotIn", "zone-a")),
-    "any pool": _required_node_affinity(match_expression_selector("pool", "Exists")),
-    "no pool": _required_node_affinity(match_expression_selector("pool", "DoesNotExist")),
-    "rank above 1": _required_node_affinity(match_expression_selector("rank", "Gt", "1")),
-    "rank below 2": _required_node_affinity(match_expression_selector("rank", "Lt", "2")),
-    "not n1": _required_node_affinity(_EXCLUDE_NODE_N1_TERM),
-    "pool or not n1": _required_node_affinity(
+    "zone a": required_node_affinity(match_expression_selector(ZONE_LABEL, "In", "zone-a")),
+    "not zone a": required_node_affinity(match_expression_selector(ZONE_LABEL, "NotIn", "zone-a")),
+    "any pool": required_node_affinity(match_expression_selector("pool", "Exists")),
+    "no pool": required_node_affinity(match_expression_selector("pool", "DoesNotExist")),
+    "rank above 1": required_node_affinity(match_expression_selector("rank", "Gt", "1")),
+    "rank below 2": required_node_affinity(match_expression_selector("rank", "Lt", "2")),
+    "not n1": required_node_affinity(_EXCLUDE_NODE_N1_TERM),
+    "pool or not n1": required_node_affinity(
         match_expression_selector("pool", "Exists"), _EXCLUDE_NODE_N1_TERM
     ),
-    "pool and not n1": _required_node_affinity(
+    "pool and not n1": required_node_affinity(
         match_expression_selector("pool", "Exists") | _EXCLUDE_NODE_N1_TERM
     ),
-    "empty term": _required_node_affinity({}),
+    "empty term": required_node_affinity({}),
 }
 
 TOLERATION_RULES: PlacementRules = {
@@ -152,7 +154,7 @@ def affinity_rules(labels: Manifest) -> PlacementRules:
         "other version": [host | {"mismatchLabelKeys": ["version"]}],
     }
     return {
-        f"{relation} {name}": {"affinity": {field: {REQUIRED_AFFINITY_KEY: each}}}
+        f"{relation} {name}": {"affinity": {field: {REQUIRED_TERMS_FIELD: each}}}
         for name, each in terms.items()
         for relation, field in (("away", "podAntiAffinity"), ("near", "podAffinity"))
     }
@@ -196,15 +198,15 @@ def preference_rules(labels: Manifest) -> PlacementRules:
 
     def prefers(field: str, weight: int, key: str) -> Manifest:
         term = {"weight": weight, "podAffinityTerm": _pod_affinity_term(labels, key)}
-        return {"affinity": {field: {PREFERRED_AFFINITY_KEY: [term]}}}
+        return {"affinity": {field: {PREFERRED_TERMS_FIELD: [term]}}}
 
     pool, soft = match_expression_selector("pool", "In", "web"), "ScheduleAnyway"
     return {
-        "prefers pool": _preferred_node_affinity((1, pool)),
-        "prefers zone a to pool": _preferred_node_affinity(
+        "prefers pool": preferred_node_affinity((1, pool)),
+        "prefers zone a to pool": preferred_node_affinity(
             (10, pool), (50, match_expression_selector(ZONE_LABEL, "In", "zone-a"))
         ),
-        "prefers not n1": _preferred_node_affinity((100, _EXCLUDE_NODE_N1_TERM)),
+        "prefers not n1": preferred_node_affinity((100, _EXCLUDE_NODE_N1_TERM)),
         "prefers near host": prefers("podAffinity", 10, HOSTNAME_LABEL),
         "prefers near zone": prefers("podAffinity", 50, ZONE_LABEL),
         "prefers away host": prefers("podAntiAffinity", 100, HOSTNAME_LABEL),

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
 from wavetank.model.api.times import parse_time
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.subjects.jobs import TTL_CONTROLLER, job_pod_template
+from wavetank.search.generation.subjects.jobs import job_pod_template
 
 START_TIME = "2026-01-01T00:00:50Z"
 """The initial time, ten seconds before the first run of most schedules."""
@@ -36,8 +37,9 @@ def _add_cron_job(choices: Choices, draft: ClusterDraft, spec: Manifest, job: Ma
         "failedJobsHistoryLimit": choices.pick("failures", None, 0, 2),
     }
     metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
-    suspensions = ({"spec": {"suspend": each}} for each in (True, False))
-    draft.extend("patches", *(ObjectPatch("CronJob", "default/tick", each) for each in suspensions))
+    draft.allow_patches(
+        "CronJob", "default/tick", {"spec": {"suspend": True}}, {"spec": {"suspend": False}}
+    )
     draft.extend("deletions", ObjectDeletion("Job", "default/*", "Background"))
     draft.emphasis["time"] = 4
     return draft.add("CronJob", "tick", metadata=metadata, spec=spec)
@@ -82,7 +84,9 @@ def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
             draft.add("CronJob", "tick", metadata={"namespace": "other"}, spec=cron["spec"])
         case "quota":
             draft.add("ResourceQuota", "quota", spec={"hard": {"count/jobs.batch": "1"}})
-    changes: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "Job",
+        "default/*",
         {"spec": {"completions": 0}},
         {"spec": {"activeDeadlineSeconds": 1}},
         {"spec": {"suspend": True}},
@@ -91,7 +95,6 @@ def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
         {"metadata": {"finalizers": [HOLD_FINALIZER]}},
         {"metadata": {"finalizers": None}},
     )
-    draft.extend("patches", *(ObjectPatch("Job", "default/*", each) for each in changes))
     draft.settings["begins"] = START_TIME
 
 

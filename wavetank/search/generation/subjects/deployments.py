@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.deployment_conditions import NO_PROGRESS_DEADLINE
 from wavetank.model.controllers.new_replica_set import (
     DESIRED_REPLICAS_ANNOTATION,
@@ -16,6 +16,7 @@ from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraf
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_policies
+from wavetank.search.generation.subjects.ownership import PROPAGATION_POLICIES
 from wavetank.search.generation.subjects.replica_sets import (
     add_controller_settings,
     add_metadata_patches,
@@ -61,20 +62,23 @@ def add_deployment(
 def _add_rollout_commands(draft: ClusterDraft) -> None:
     """Let users pause, resume, restart and annotate a rollout."""
     restarted = {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": "now"}}}
-    bodies: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "Deployment",
+        "default/web",
         {"spec": {"paused": True}},
         {"spec": {"paused": False}},
         {"spec": {"template": restarted}},
         {"metadata": {"annotations": {CHANGE_CAUSE: "hotfix"}}},
     )
-    draft.extend("patches", *(ObjectPatch("Deployment", "default/web", each) for each in bodies))
     draft.emphasis |= {"roll_out": 3, "scale": 2, "roll_back": 2}
 
 
 def _add_replica_set_edits(draft: ClusterDraft) -> None:
     """Let users scale, relabel, orphan and delete the ReplicaSets of a Deployment."""
     add_metadata_patches(draft, "ReplicaSet", "default/*")
-    bodies: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "ReplicaSet",
+        "default/*",
         {"spec": {"replicas": 0}},
         {"spec": {"replicas": 3}},
         {
@@ -83,9 +87,9 @@ def _add_replica_set_edits(draft: ClusterDraft) -> None:
             }
         },
     )
-    draft.extend("patches", *(ObjectPatch("ReplicaSet", "default/*", each) for each in bodies))
-    policies = ("Background", "Foreground", "Orphan")
-    draft.extend("deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in policies))
+    draft.extend(
+        "deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in PROPAGATION_POLICIES)
+    )
 
 
 def _add_earlier_revision(
@@ -149,7 +153,7 @@ def deployment_history(choices: Choices, draft: ClusterDraft) -> None:
     rollbacks = (
         {"metadata": {"annotations": {ROLLBACK_TO_ANNOTATION: to}}} for to in ("0", "1", "7")
     )
-    draft.extend("patches", *(ObjectPatch("Deployment", "default/web", r) for r in rollbacks))
+    draft.allow_patches("Deployment", "default/web", *rollbacks)
 
 
 def two_deployments(choices: Choices, draft: ClusterDraft) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
     allow_finalizer_removal,
@@ -11,7 +11,7 @@ from wavetank.search.generation.bound_pods import (
 )
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
-from wavetank.search.generation.nodes import HOSTNAME_LABEL, add_nodes, node_manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 RESOURCE_QUOTA_CONTROLLER = "resourcequota-controller"
@@ -121,8 +121,7 @@ def pod_quota(choices: Choices, draft: ClusterDraft) -> None:
     _add_counted_pod(choices, draft, "a", "present", "later")
     for name in "bc":
         _add_counted_pod(choices, draft, name, "later")
-    deadline = {"spec": {"activeDeadlineSeconds": 43_200}}
-    draft.extend("patches", ObjectPatch("Pod", "default/*", deadline))
+    draft.allow_patches("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 43_200}})
     allow_finalizer_removal(draft, "Pod", "default/*")
     run_only_controllers(draft, RESOURCE_QUOTA_CONTROLLER)
     draft.emphasis |= {"apply": 4, "racing_users": 4}

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.api.node import ZONE_LABEL
+from wavetank.model.api.service import SERVICE_NAME_LABEL
+from wavetank.model.cluster.edits import ObjectDeletion
+from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
@@ -12,12 +15,11 @@ from wavetank.search.generation.bound_pods import (
 )
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import HOLD_FINALIZER, LABELS, ClusterDraft, Manifest
-from wavetank.search.generation.nodes import ZONE_LABEL, add_nodes, node_manifest
-from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.nodes import add_nodes, node_manifest
+from wavetank.search.generation.pods import replicated_spec
 
 ENDPOINT_SLICE_CONTROLLER, ENDPOINTS_CONTROLLER = "endpointslice-controller", "endpoint-controller"
 
-SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
 
 _HTTP_PORT = {"name": "http", "port": 80, "targetPort": "http"}
 _METRICS_PORT = {"name": "metrics", "port": 9090}
@@ -59,7 +61,7 @@ def _add_service(
         "none": {},
         "a": {"team": "a"},
         "b": {"team": "b"},
-        "reserved": {SERVICE_NAME: "other", "service.kubernetes.io/headless": ""},
+        "reserved": {SERVICE_NAME_LABEL: "other", "service.kubernetes.io/headless": ""},
     }
     metadata = {
         "namespace": namespace,
@@ -101,15 +103,16 @@ def _set_max_endpoints_per_slice(choices: Choices, draft: ClusterDraft, *sizes: 
 
 
 def _allow_slice_changes(draft: ClusterDraft) -> None:
-    changes: tuple[Manifest, ...] = (
+    draft.allow_patches(
+        "EndpointSlice",
+        "default/*",
         {"endpoints": []},
         {"metadata": {"labels": {"edited": "true"}}},
-        {"metadata": {"labels": {MANAGED_BY: "example.com"}}},
-        {"metadata": {"labels": {SERVICE_NAME: None}}},
+        {"metadata": {"labels": {MANAGED_BY_LABEL: "example.com"}}},
+        {"metadata": {"labels": {SERVICE_NAME_LABEL: None}}},
         {"metadata": {"ownerReferences": None}},
         {"metadata": {"finalizers": [HOLD_FINALIZER]}},
     )
-    draft.extend("patches", *(ObjectPatch("EndpointSlice", "default/*", each) for each in changes))
     allow_finalizer_removal(draft, "EndpointSlice", "default/*")
     draft.extend("deletions", ObjectDeletion("EndpointSlice", "default/*"))
 
@@ -143,7 +146,7 @@ def service_endpoints(choices: Choices, draft: ClusterDraft) -> None:
     }
     running = choices.choose("plane.controllers", controllers)
     if ENDPOINTS_CONTROLLER in running:
-        draft.extend("patches", ObjectPatch("Endpoints", "default/*", {"subsets": None}))
+        draft.allow_patches("Endpoints", "default/*", {"subsets": None})
         draft.extend("deletions", ObjectDeletion("Endpoints", "default/*"))
         if choices.flag("manual", 4):
             draft.add("Endpoints", "manual")
@@ -170,12 +173,7 @@ def slice_packing(choices: Choices, draft: ClusterDraft) -> None:
 def workload_service(choices: Choices, draft: ClusterDraft) -> None:
     """A Service in front of a workload that rolls out, or whose pods keep their names."""
     add_nodes(choices, draft)
-    web = choices.within("web")
-    spec = {
-        "replicas": web.pick("replicas", 1, 2),
-        "selector": {"matchLabels": LABELS},
-        "template": pod_template(web, draft, LABELS),
-    }
+    spec = replicated_spec(choices.within("web"), draft, 1, 2)
     if choices.flag("plane.statefulSet"):
         draft.add("StatefulSet", "web", spec=spec | {"serviceName": "web"})
     else:
