@@ -16,12 +16,14 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.collection import Manifests
+from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.field_values import last_field_name
 from wavetank.manifests.lenient_parsing import PLAIN_MASK
 from wavetank.manifests.located_yaml import InputErrorType, LocatedValue
 from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
 from wavetank.manifests.unread import UnreadInput, UnreadReason
-from wavetank.model.api.causes import UnknownFieldCause
+from wavetank.model.api.causes import UnknownFieldCause, join_field_path
 from wavetank.model.api.schema import openapi
 
 MASK = re.compile(
@@ -127,16 +129,11 @@ def _as_gap(invalid: UnreadInput, is_in_dump: bool) -> UnreadInput:
     return evolve(invalid, obstacle=UnreadReason.UNAVAILABLE, fix=GAP_FIX_HINT)
 
 
-def _leaves(node: LocatedValue, path: str = "", key: str = "") -> Iterator[tuple[str, str, Any]]:
+def _leaves(node: LocatedValue, *start: str) -> Iterator[tuple[str, str, Any]]:
     """Yield the path, the last key and the value of each scalar."""
-    if isinstance(node.value, dict):
-        for name, each in node.value.items():
-            yield from _leaves(each, f"{path}.{name}".removeprefix("."), str(name))
-    elif isinstance(node.value, list):
-        for index, each in enumerate(node.value):
-            yield from _leaves(each, f"{path}[{index}]", key)
-    else:
-        yield path, key, node.value
+    for path, value in walk_values(node.plain(), start):
+        if not isinstance(value, dict | list):
+            yield format_path(path), last_field_name(path), value
 
 
 def _selected_labels(documents: Iterable[Document]) -> set[str]:
@@ -169,7 +166,7 @@ def _unmask(document: Document, selected: set[str]) -> tuple[Document | None, li
     def clean(node: LocatedValue, path: str) -> LocatedValue | None:
         parts: Any = node.value
         if isinstance(parts, dict):
-            fields = {k: clean(v, f"{path}.{k}".removeprefix(".")) for k, v in parts.items()}
+            fields = {k: clean(v, join_field_path(path, k)) for k, v in parts.items()}
             value: Any = {k: v for k, v in fields.items() if v and not MASK.search(str(k))}
         elif isinstance(parts, list):
             value = [*filter(None, (clean(e, f"{path}[{n}]") for n, e in enumerate(parts)))]

@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.manifests.data_paths import walk_values
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import kinds_from_crd
@@ -25,27 +26,23 @@ MAX_SPEC_VARIANTS = 6
 
 def scalar_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator[SpecChange]:
     """Yield changes that flip a boolean field or move an integer field by one."""
-    if isinstance(spec, dict):
-        for name, value in spec.items():
-            yield from scalar_changes(value, (*path, name))
-    elif isinstance(spec, bool):
-        yield path, not spec
-    elif isinstance(spec, int):
-        yield path, spec + 1
-        if spec > 1:
-            yield path, spec - 1
+    for field, value in walk_values(spec, path, enters_lists=False):
+        if isinstance(value, bool):
+            yield field, not value
+        elif isinstance(value, int):
+            yield field, value + 1
+            if value > 1:
+                yield field, value - 1
 
 
-def _version_and_list_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator[SpecChange]:
+def _version_and_list_changes(spec: Any) -> Iterator[SpecChange]:
     """Yield changes that bump an image, tag or version field, or drop a list's last item."""
-    if isinstance(spec, dict):
-        for name, value in spec.items():
-            yield from _version_and_list_changes(value, (*path, name))
-    elif isinstance(spec, list) and len(spec) > 1:
-        yield path, spec[:-1]
-    elif isinstance(spec, str) and path and _VERSION_FIELD.search(path[-1]):
-        bumped, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), spec)
-        yield path, bumped if found else f"{spec}-next"
+    for path, value in walk_values(spec, enters_lists=False):
+        if isinstance(value, list) and len(value) > 1:
+            yield path, value[:-1]
+        elif isinstance(value, str) and path and _VERSION_FIELD.search(path[-1]):
+            bumped, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), value)
+            yield path, bumped if found else f"{value}-next"
 
 
 _VERSION_FIELD = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)

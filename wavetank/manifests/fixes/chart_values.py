@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
 from typing import Any
 
+from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.documents import Document
 from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path
 from wavetank.manifests.fixes.sources import Sources
@@ -105,10 +106,8 @@ def _names_object(value: _Keys, place: SourceLocation) -> bool:
     return any(key.lower() in f"{place.template} {place.object}".lower() for key in value[:-1])
 
 
-def _paths_in(values: Any, parent: _Keys = ()) -> Iterator[_Keys]:
-    for key, each in values.items() if isinstance(values, dict) else ():
-        yield (*parent, key)
-        yield from _paths_in(each, (*parent, key))
+def _paths_in(values: Any) -> Iterator[_Keys]:
+    return (path for path, _ in walk_values(values, enters_lists=False) if path)
 
 
 def _files(sources: Sources) -> list[str]:

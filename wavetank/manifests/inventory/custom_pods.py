@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests import Manifests
+from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
@@ -37,12 +38,12 @@ def find_pod_field(manifests: Manifests, resource: Resource) -> str:
     """Return the path of a field that shows that the resource has pods of its own, or ""."""
     if not _may_have_pods(resource):
         return ""
-    for path, name, value in _fields(resource.data.get("spec"), "spec"):
+    for path, name, value in _spec_fields(resource):
         counts_pods = _is_count(name, value) and (
             name in _SERVER_COUNT_FIELDS or _counts_pods(manifests, resource)
         )
         if value and (counts_pods or _POD_FIELD.fullmatch(name)):
-            return path
+            return format_path(path)
     return ""
 
 
@@ -50,7 +51,7 @@ def find_opaque_resource(manifests: Manifests, namespace: str) -> Resource | Non
     """Return a resource that may have pods in the namespace, although its spec counts nothing."""
     candidates = (e for e in manifests.resources if _may_have_pods(e) and may_run_in(e, namespace))
     for each in candidates:
-        if not any(_is_count(name, value) for _, name, value in _fields(each.data.get("spec"), "")):
+        if not any(_is_count(name, value) for _, name, value in _spec_fields(each)):
             return each
     return None
 
@@ -63,15 +64,11 @@ def _may_have_pods(resource: Resource) -> bool:
     return may_create_pods(resource.qualified_kind) and not is_gitops_kind(resource.qualified_kind)
 
 
-def _fields(value: Any, path: str) -> Iterator[tuple[str, str, Any]]:
-    """Yield the path, name and value of every field, at any depth."""
-    if isinstance(value, list):
-        for number, item in enumerate(value):
-            yield from _fields(item, f"{path}[{number}]")
-    elif isinstance(value, dict):
-        for name, item in value.items():
-            yield f"{path}.{name}", str(name), item
-            yield from _fields(item, f"{path}.{name}")
+def _spec_fields(resource: Resource) -> Iterator[tuple[tuple[str | int, ...], str, Any]]:
+    """Yield the path, name and value of every field in the spec, at any depth."""
+    for path, value in walk_values(resource.data.get("spec")):
+        if path and isinstance(path[-1], str):
+            yield ("spec", *path), path[-1], value
 
 
 def _counts_pods(manifests: Manifests, resource: Resource) -> bool:
@@ -79,7 +76,7 @@ def _counts_pods(manifests: Manifests, resource: Resource) -> bool:
     has_pod_settings = any(
         (_POD_SETTING.fullmatch(name) and isinstance(value, dict | list | str))
         or (name == "storage" and isinstance(value, dict))
-        for _, name, value in _fields(resource.data.get("spec"), "spec")
+        for _, name, value in _spec_fields(resource)
     )
     selecting = (*manifests.of_kind("PodDisruptionBudget"), *manifests.of_kind("Service"))
     return (
@@ -111,7 +108,7 @@ def _is_scalable(manifests: Manifests, resource: Resource) -> bool:
 
 def may_run_in(resource: Resource, namespace: str) -> bool:
     """Return whether the resource's pods may be in a namespace: its own, or one that it names."""
-    named = (value for _, _, value in _fields(resource.data.get("spec"), "spec"))
+    named = (value for _, _, value in _spec_fields(resource))
     is_unscoped = not resource.get("metadata.namespace")
     return is_unscoped or namespace in (resource.namespace, *named)
 
@@ -129,7 +126,7 @@ def selector_refers_to(manifests: Manifests, obj: Any, resource: Resource) -> bo
     labels = [*selector.match_labels.items()]
     labels += ((e.key, value) for e in selector.match_expressions for value in e.values or ("",))
     group = resource.qualified_kind.partition(".")[2]
-    listed = [(name, value) for _, name, value in _fields(resource.data.get("spec"), "spec")]
+    listed = [(name, value) for _, name, value in _spec_fields(resource)]
     workloads = [each.name for each in all_pod_sources(manifests) if each.namespace == namespace]
     words = [
         word

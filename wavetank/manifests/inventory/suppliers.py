@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests import Manifests
+from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
 from wavetank.manifests.inventory.kinds import KINDS_WITH_PODS
 from wavetank.manifests.inventory.permissions import service_account_name_of
@@ -278,13 +279,10 @@ def names_in_custom_resources(manifests: Manifests) -> frozenset[str]:
     return frozenset(word for each in users for word in _keys_and_strings(each.data.get("spec")))
 
 
-def _keys_and_strings(value: Any) -> Iterator[str]:
+def _keys_and_strings(data: Any) -> Iterator[str]:
     """Yield all keys and strings."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, dict | list):
-        for each in (*value, *value.values()) if isinstance(value, dict) else value:
-            yield from _keys_and_strings(each)
+    for path, value in walk_values(data):
+        yield from (each for each in (*path[-1:], value) if isinstance(each, str))
 
 
 @memoize_last_call

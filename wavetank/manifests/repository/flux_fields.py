@@ -11,6 +11,7 @@ from difflib import get_close_matches
 from functools import cache
 from typing import Any, NamedTuple, TypeVar
 
+from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.argo_cd_fields import TYPE_NAMES
 from wavetank.manifests.repository.contents import PLACEHOLDER
@@ -177,7 +178,9 @@ def find_field_problems(document: Document, crds: Sequence[Document]) -> Iterato
             continue
         name = path.rpartition(".")[2]
         close = get_close_matches(name[:100], siblings, n=1, cutoff=0.8)
-        places = [each for each in _paths(fields["spec"], "spec") if each.endswith(f".{name}")]
+        places = [
+            format_path(("spec", *e)) for e, _ in walk_values(fields["spec"]) if e[-1:] == (name,)
+        ]
         fix = "remove it, or accept the finding if your version of Flux has the field"
         if close or places:
             fix = f"rename it to {close[0]}" if close else f"move it to {min(places, key=len)}"
@@ -249,11 +252,6 @@ def _walk(
         if each is not None:
             yield inner, each, children, fields
             yield from () if children is None else _walk(each, children, inner)
-
-
-def _paths(fields: Fields, path: str) -> Iterator[str]:
-    for name, children in fields.items():
-        yield from (f"{path}.{name}", *_paths(children, f"{path}.{name}"))
 
 
 def _schema_at(schema: Any, path: str) -> dict[str, Any] | None:

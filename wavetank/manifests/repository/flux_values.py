@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
 from attrs import define, field
 
 from wavetank.core.support.errors import BadInput
+from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.contents import RENDER_FIX_HINT
 from wavetank.manifests.repository.renderer import NotRendered
@@ -43,7 +43,11 @@ class ReleaseValues:
     @property
     def flags(self) -> list[str]:
         """The options for Helm that keep integers from becoming floats."""
-        return [f"--set={path[1:]}={number}" for path, number in _integers(self.values, "")]
+        return [
+            f"--set={format_path(map(_escape_step, path))}={value}"
+            for path, value in walk_values(self.values)
+            if isinstance(value, _Integer)
+        ]
 
 
 def merge_release_values(
@@ -159,12 +163,5 @@ def _assign(parent: Any, steps: list[str | int], value: Any) -> bool:
     return _assign(parent[step], rest, value)
 
 
-def _integers(value: Any, path: str) -> Iterator[tuple[str, int]]:
-    if isinstance(value, _Integer):
-        yield path, value
-    elif isinstance(value, list):
-        for index, each in enumerate(value):
-            yield from _integers(each, f"{path}[{index}]")
-    elif isinstance(value, dict):
-        for key, each in value.items():
-            yield from _integers(each, path + "." + re.sub(r"[\\=\[,.]", r"\\\g<0>", str(key)))
+def _escape_step(step: str | int) -> str | int:
+    return re.sub(r"[\\=\[,.]", r"\\\g<0>", step) if isinstance(step, str) else step
