@@ -9,11 +9,13 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.manifests.data_paths import walk_values
+from wavetank.manifests.field_values import with_value_at_path
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.structural.schema import EMPTY_SCHEMA
 from wavetank.model.apiserver.custom_resources import validate_custom_resource
 from wavetank.model.apiserver.handler_options import HandlerOptions
 
@@ -65,18 +67,10 @@ def generate_spec_variants(objects: Sequence[KubeObject]) -> Iterator[CustomReso
             [(("replicas",), 0)] if isinstance(spec, dict) and spec.get("replicas") else []
         )
         versions = (
-            evolve(obj, spec=freeze(_with_value_at_path(spec, *change)))
+            evolve(obj, spec=freeze(with_value_at_path(spec, EMPTY_SCHEMA, *change)))
             for change in [*_version_and_list_changes(spec), *scalar_changes(spec)][
                 :MAX_SPEC_VARIANTS
             ]
             + to_zero
         )
         yield from (each for each in versions if not validate_custom_resource(each, obj, options))
-
-
-def _with_value_at_path(spec: Any, path: tuple[str, ...], value: Any) -> Any:
-    """Return a copy of ``spec`` with ``value`` at ``path``."""
-    if not path:
-        return value
-    first, *rest = path
-    return {**spec, first: _with_value_at_path(spec[first], tuple(rest), value)}

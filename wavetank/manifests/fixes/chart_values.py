@@ -13,10 +13,12 @@ from typing import Any
 
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.documents import Document
+from wavetank.manifests.field_values import with_value_at_path
 from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path
 from wavetank.manifests.fixes.sources import Sources
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.workspace import merge_values
+from wavetank.model.api.structural.schema import EMPTY_SCHEMA
 
 MAX_GUESSES = 6
 """The most values that are tried for one field."""
@@ -131,11 +133,6 @@ def _with_values(sources: Sources, values: Mapping[_Keys, Any]) -> Sources:
     for keys, value in values.items():
         file = _setting_file(sources, sources.rendering.values, keys) or _files(sources)[-1]
         sources = sources.with_settings(
-            file, _with_key(sources.settings(file).plain(), keys, value)
+            file, with_value_at_path(sources.settings(file).plain(), EMPTY_SCHEMA, keys, value)
         )
     return sources
-
-
-def _with_key(data: Any, keys: _Keys, value: Any) -> Any:
-    fields = data if isinstance(data, dict) else {}
-    return fields | {keys[0]: _with_key(fields.get(keys[0]), keys[1:], value)} if keys else value
