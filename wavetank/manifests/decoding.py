@@ -16,7 +16,6 @@ from attrs import evolve
 from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
-from wavetank.manifests.documents import string_or_empty
 from wavetank.manifests.gated_fields import (
     current_disabled_gates,
     disabled_field_errors,
@@ -98,11 +97,7 @@ def find_custom_kinds(found: Sequence[tuple[LocatedValue, SourceLocation]]) -> C
     defined: dict[tuple[str, str], Kind] = {}
     row = KINDS[CustomResourceDefinition.kind]
     for item, place in found:
-        type_meta = (
-            string_or_empty(item.value.get("apiVersion")),
-            string_or_empty(item.value.get("kind")),
-        )
-        if type_meta == (row.api_version, row.kind):
+        if (item.get("apiVersion"), item.get("kind")) == (row.api_version, row.kind):
             with suppress(BadInput):  # it is reported when it is read as an object
                 defined.update(kinds_from_crd(read_object(row, item, place, {})[0]))
     return defined
@@ -121,11 +116,7 @@ def read_object(
     and ``excused`` selects the validation errors to tolerate.
     """
     metadata = item.value.get("metadata")
-    name = ""
-    if metadata is not None and isinstance(metadata.value, dict):
-        name = string_or_empty(metadata.value.get("name")) or string_or_empty(
-            metadata.value.get("generateName")
-        )
+    name = item.get("metadata.name") or item.get("metadata.generateName")
     place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
     for path, number in item.not_json():
         message = f"expected a valid JSON number, found {number.text}"
@@ -133,7 +124,7 @@ def read_object(
     data = item.plain()
     if row.kind == "Secret":
         _reject_values_in_keys(data, item, place)
-    struct = openapi.struct_name_of(string_or_empty(item.value["apiVersion"]), row.kind)
+    struct = openapi.struct_name_of(item.get("apiVersion"), row.kind)
     is_dumped = has_field(item, ("metadata", "uid")) and has_field(
         item, ("metadata", "resourceVersion")
     )

@@ -36,24 +36,17 @@ class Document:
         """Return plain data as a document whose fields are all at ``place``."""
         return cls(copy_line_numbers(data, None, place.line), place)
 
-    def _node(self, path: str, of_type: type) -> LocatedValue | None:
-        found: Any = self.item
-        for name in path.split("."):
-            found = found.value.get(name) if found and isinstance(found.value, dict) else None
-        return found if found and isinstance(found.value, of_type) else None
-
     def get(self, path: str, default: Any = "") -> Any:
         """Return the value at a dotted path, or ``default`` if it is unset or of another type."""
-        found = self._node(path, type(default))
-        return found.plain() if found else default
+        return self.item.get(path, default)
 
     def part(self, path: str) -> Document:
         """Return the mapping at a dotted path, which is empty if there is none."""
-        return Document(self._node(path, dict) or LocatedValue({}, self.item.line), self.place)
+        return Document(self.item.at(path, dict) or LocatedValue({}, self.item.line), self.place)
 
     def each(self, path: str) -> list[Document]:
         """Return the mappings in the list at a dotted path."""
-        items = found.value if (found := self._node(path, list)) else ()
+        items = found.value if (found := self.item.at(path, list)) else ()
         return [Document(each, self.place) for each in items if isinstance(each.value, dict)]
 
     def moved_to(self, place: SourceLocation, like: LocatedValue | None = None) -> Document:
@@ -62,7 +55,7 @@ class Document:
 
     def with_metadata(self, name: str, value: Any) -> Document:
         """Return it with a field of its metadata set, or removed if the value is empty."""
-        if (metadata := self._node("metadata", dict)) is None:
+        if (metadata := self.item.at("metadata", dict)) is None:
             return self
         fields = dict(metadata.value)
         old = fields.pop(name, None)
@@ -147,16 +140,14 @@ def _with_sops_placeholders(item: LocatedValue) -> LocatedValue:
         return item
     # "e30=" is "{}" in base64.
     for name, placeholder in (("data", "e30="), ("stringData", "{}")):
-        if string_or_empty(fields.get("kind")) == "Secret" and name in fields:
-            values = fields[name].value
-            if isinstance(values, dict):
-                values = {
-                    key: LocatedValue(placeholder, each.line)
-                    if string_or_empty(each)[:4] == SOPS_ENCRYPTED_PREFIX
-                    else each
-                    for key, each in values.items()
-                }
-                fields[name] = LocatedValue(values, fields[name].line)
+        if item.get("kind") == "Secret" and (data := item.at(name, dict)):
+            values = {
+                key: LocatedValue(placeholder, each.line)
+                if string_or_empty(each)[:4] == SOPS_ENCRYPTED_PREFIX
+                else each
+                for key, each in data.value.items()
+            }
+            fields[name] = LocatedValue(values, data.line)
     return LocatedValue(fields, item.line)
 
 
@@ -191,10 +182,9 @@ def _expand_lists(
             else "expected an object with apiVersion, kind and metadata"
         )
         raise evolve(place, path=path, line=document.line).error(message)
-    kind, items = string_or_empty(value.get("kind")), value.get("items")
+    kind, items = document.get("kind"), value.get("items")
     item_kind = kind.removesuffix("List")
-    metadata = value.get("metadata")
-    named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
+    named = document.at("metadata.name") is not None
     if not kind.endswith("List") or (item_kind and (items is None or named)):
         yield document, evolve(place, path=path, line=document.line)
         return

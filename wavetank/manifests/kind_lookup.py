@@ -6,7 +6,6 @@ from difflib import SequenceMatcher, get_close_matches
 
 from attrs import evolve
 
-from wavetank.manifests.documents import string_or_empty
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS
 from wavetank.model.api.causes import did_you_mean
@@ -22,8 +21,8 @@ MIN_MISSPELLING_RATIO = 0.9
 
 def qualified_kind(item: LocatedValue) -> str:
     """Return the kind with its API group: ``Website.example.com``."""
-    group, slash, _ = string_or_empty(item.value.get("apiVersion")).rpartition("/")
-    kind = string_or_empty(item.value.get("kind"))
+    group, slash, _ = item.get("apiVersion").rpartition("/")
+    kind: str = item.get("kind")
     return f"{kind}.{group}" if slash and "." in group else kind
 
 
@@ -37,33 +36,31 @@ def resolve_kind(
     item: LocatedValue, place: SourceLocation, defined: CustomKindTable
 ) -> Kind | None:
     """Return the object's :class:`Kind`, or None if the model does not know the kind."""
-    kind, api = item.value.get("kind"), item.value.get("apiVersion")
-    if not string_or_empty(kind):
+    name, api_version = item.get("kind"), item.get("apiVersion")
+    if not name:
         raise place.error("the field kind is missing; expected a kind such as Deployment")
-    if not string_or_empty(api):
-        raise place.error(
-            f"{string_or_empty(kind)}: the field apiVersion "
-            f"is missing; expected a version such as v1"
-        )
-    name, api_version = string_or_empty(kind), string_or_empty(api)
+    if not api_version:
+        raise place.error(f"{name}: the field apiVersion is missing; expected a version such as v1")
     resolved = find_kind(api_version, name, defined)
     if resolved is not None:
         if api_version in resolved.gone:
-            location = evolve(place, line=api.line, path="apiVersion")
+            location = evolve(place, line=item.line_of("apiVersion"), path="apiVersion")
             raise location.error(
                 f"{name} is no longer served in {api_version}; use {resolved.api_version}"
             )
         return resolved
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
     if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
-        location = evolve(place, line=kind.line, path="kind")
+        location = evolve(place, line=item.line_of("kind"), path="kind")
         known = KINDS.get(name)
         if known is not None:
             raise location.error(
                 f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
             )
         raise location.error(f"unknown kind {name!r} in {api_version}{did_you_mean(name, KINDS)}")
-    _check_api_group(name, api_version, evolve(place, line=api.line, path="apiVersion"))
+    _check_api_group(
+        name, api_version, evolve(place, line=item.line_of("apiVersion"), path="apiVersion")
+    )
     return None
 
 

@@ -164,6 +164,18 @@ class LocatedValue:
             return [item.plain() for item in self.value]
         return self.value
 
+    def at(self, path: str, of_type: type = object) -> LocatedValue | None:
+        """Return the field at a dotted path, or None if it is unset or of another type."""
+        found: Any = self
+        for name in path.split("."):
+            found = found.value.get(name) if found and isinstance(found.value, dict) else None
+        return found if found and isinstance(found.value, of_type) else None
+
+    def get(self, path: str, default: Any = "") -> Any:
+        """Return the data at a dotted path, or ``default`` if it is unset or of another type."""
+        found = self.at(path, type(default))
+        return found.plain() if found else default
+
     def not_json(self, path: str = "") -> Iterator[tuple[str, NonJsonNumber]]:
         """Yield the path and value of each number that JSON cannot represent."""
         for steps, value in walk_values(self.plain(), (path,)):
