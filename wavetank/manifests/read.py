@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -150,16 +149,6 @@ def read_documents(
     """
     warnings: list[ReaderWarning] = []
     invalid: list[UnreadInput] = []
-
-    @contextmanager
-    def reading(document: Document) -> Iterator[None]:
-        try:
-            yield
-        except BadInput as error:
-            if not keep_going:
-                raise
-            invalid.append(UnreadInput.of_invalid(document, error))
-
     items = [(each.item, each.place) for each in documents]
     skipped: dict[str, int] = {}
     objects: list[Any] = []
@@ -173,28 +162,30 @@ def read_documents(
     first_by_key: dict[tuple[str, str], Any] = {}
     locations_by_name: dict[tuple[str, str, str], SourceLocation] = {}
     for document in documents:
-        item, place, obj = as_replica_set(document.item), document.place, None
-        with reading(document):
+        item, place = as_replica_set(document.item), document.place
+        try:
             resolved = resolve_kind(item, place, defined)
             if resolved is None:
                 resources.append(Resource.of(item, place))
                 kind = qualified_kind(item)
                 skipped[kind] = skipped.get(kind, 0) + 1
                 continue
-            found, place = read_object(resolved, item, place, defined, excused)
+            obj, place = read_object(resolved, item, place, defined, excused)
             warnings += field_warnings(resolved, item, place)
             if resolved is not KINDS.get(resolved.kind):
                 resources.append(Resource.of(item, document.place))
-            known = first_by_key.setdefault((found.kind, key_of(found)), found)
-            if known is not found and (
-                found.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
-                or (found.kind in _KINDS_ALLOWING_DUPLICATES and known == found)
-                or _differs_in_api_version(known, found)
+            known = first_by_key.setdefault((obj.kind, key_of(obj)), obj)
+            if known is not obj and (
+                obj.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
+                or (obj.kind in _KINDS_ALLOWING_DUPLICATES and known == obj)
+                or _differs_in_api_version(known, obj)
             ):
                 continue  # files may repeat a Namespace; Events are listed in two API groups
-            _check_unique_name(found, place, locations_by_name)
-            obj = found
-        if obj is None or resolved is None:
+            _check_unique_name(obj, place, locations_by_name)
+        except BadInput as error:
+            if not keep_going:
+                raise
+            invalid.append(UnreadInput.of_invalid(document, error))
             continue
         converted_count += item is not document.item
         objects.append(
