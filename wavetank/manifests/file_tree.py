@@ -111,6 +111,13 @@ class FileTree:
             return content
         raise BadInput(f"{path}: cannot be read: No such file or directory")
 
+    def read_or_empty(self, path: str) -> bytes:
+        """Return a file's content, if it can be read. A release that needs it reports the error."""
+        try:
+            return self.read(path)
+        except BadInput:
+            return b""
+
     def names(self, folder: str) -> list[str]:
         """Return the sorted names in a directory. Raises ``OSError``."""
         if (real := self.resolve(folder)) in self._refused:

@@ -7,12 +7,10 @@ from __future__ import annotations
 
 import os
 import re
-from contextlib import suppress
 from enum import Enum
 from functools import lru_cache
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.confinement import git_root
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
@@ -78,10 +76,9 @@ def _scan(tree: FileTree, root: str) -> dict[BuildSetting, str]:
     found = {}
     for path, _ in tree.walk(root, is_inside):
         if (path.endswith(_SUFFIXES) or SETUP_FILE.search(path)) and is_inside(path):
-            with suppress(BadInput):  # it is reported if a release needs it
-                content = tree.read(path)
-                for setting in BuildSetting:
-                    word, pattern = setting.value
-                    if word in content and re.search(pattern, content, re.MULTILINE):
-                        found[setting] = path
+            content = tree.read_or_empty(path)
+            for setting in BuildSetting:
+                word, pattern = setting.value
+                if word in content and re.search(pattern, content, re.MULTILINE):
+                    found[setting] = path
     return found

@@ -18,7 +18,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace, is_namespace_given
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation
@@ -103,10 +102,8 @@ def is_part_of_chart(space: Workspace, prefix: str, path: str) -> bool:
 
 def is_manifest_file(space: Workspace, path: str) -> bool:
     """Return whether a file that is named like a chart's values is a manifest."""
-    with suppress(BadInput):
-        keys = re.findall(rb"(?m)^(apiVersion|kind|metadata):", space.tree.read(path))
-        return len(set(keys)) == 3
-    return False
+    keys = re.findall(rb"(?m)^(apiVersion|kind|metadata):", space.tree.read_or_empty(path))
+    return len(set(keys)) == 3
 
 
 def chart_files(

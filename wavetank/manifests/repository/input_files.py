@@ -65,7 +65,7 @@ class InputFiles:
     """The files of the input by their role. Charts and kustomizations are their marker files."""
 
     def __init__(self, space: Workspace) -> None:
-        self.space, self.real = space, space.tree.resolve
+        self.space, self.real, self.content = space, space.tree.resolve, space.tree.read_or_empty
         self.input_dirs: list[str] = []
         self.texts: list[tuple[str, str]] = []
         self.charts: list[str] = []
@@ -212,12 +212,6 @@ class InputFiles:
         return self._is_test_data(folder) or (
             self.is_project and self._is_in(_UNAPPLIED_PATH, folder)
         )
-
-    def content(self, path: str) -> bytes:
-        try:
-            return self.space.tree.read(path)
-        except BadInput:  # it is reported when its release is rendered
-            return b""
 
     def foreign_files(self, used: set[str]) -> Iterator[Release]:
         for path in (each for each in self.other_tool_files if self.real(each) not in used):

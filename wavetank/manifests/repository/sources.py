@@ -5,12 +5,10 @@ from __future__ import annotations
 import os
 import re
 from base64 import b64decode
-from contextlib import suppress
 from pathlib import Path
 
 from attrs import define, field
 
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import SOPS_ENCRYPTED_PREFIX, Document
 from wavetank.manifests.repository.archives_and_submodules import empty_submodules
 from wavetank.manifests.repository.plain_files import read_file
@@ -55,9 +53,8 @@ class KnownObjects:
             found = self._written[kind] = []
             kind_line = re.compile(rf"(?m)^kind: *{re.escape(kind)}\b".encode())
             for file in self.space.files:
-                with suppress(BadInput):  # it is reported when its own release is read
-                    if kind_line.search(self.space.tree.read(file)):
-                        found += read_file(self.space, file).documents
+                if kind_line.search(self.space.tree.read_or_empty(file)):
+                    found += read_file(self.space, file).documents
         return [d for d in self._written[kind] if d.get("kind") == kind and name in ("", d.name)]
 
 

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.documents import Document
@@ -35,8 +33,7 @@ class UncheckedFiles:
 
             for path, _ in tree.walk(root, is_unchecked):
                 if path.endswith(MANIFEST_SUFFIXES) and is_unchecked(path):
-                    with suppress(BadInput):  # it is no input of this check
-                        texts[os.path.relpath(path)] = tree.read(path).decode(errors="replace")
+                    texts[os.path.relpath(path)] = tree.read_or_empty(path).decode(errors="replace")
         return texts
 
     def supplier(self, kind: str, name: str) -> str:
