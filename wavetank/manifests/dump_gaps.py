@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
+from wavetank.invariants.plurals import join_first
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.collection import Manifests
 from wavetank.manifests.data_paths import format_path, walk_values
@@ -192,7 +193,7 @@ def _unmask(document: Document, selected: set[str]) -> tuple[Document | None, li
         gaps = [_ignored_fields(document, paths, "masked")] if paths else []
         return unmasked, gaps
     place = evolve(document.place, line=document.item.line_of(needed[0]))
-    reason = f"masked: {_join(paths)}"
+    reason = f"masked: {join_first(paths, 1)}"
     gap = UnreadInput(document.title, reason, place, GAP_FIX_HINT, is_invalid=True)
     namespace = "" if "metadata.namespace" in leaves else document.namespace
     message = "" if is_pod else gap.describe()
@@ -219,13 +220,9 @@ def _without_extra_keys(document: Document) -> tuple[Document, list[UnreadInput]
 
 def _ignored_fields(document: Document, paths: Sequence[str], why: str) -> UnreadInput:
     return UnreadInput(
-        f"field {_join(paths)} of {document.title}",
+        f"field {join_first(paths, 1)} of {document.title}",
         why,
         evolve(document.place, line=document.item.line_of(paths[0])),
         is_invalid=True,
         obstacle=UnreadReason.EXCLUDED,
     )
-
-
-def _join(paths: Sequence[str]) -> str:
-    return paths[0] + f" and {len(paths) - 1:,} more" * (len(paths) > 1)

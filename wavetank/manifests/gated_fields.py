@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
+from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (
@@ -46,13 +47,11 @@ _current = ContextVar("feature_gates", default=_DEFAULT_GATE_STATE)
 def override_feature_gates(text: str) -> Iterator[None]:
     """Within the block, read manifests with these gates, such as ``A=true,B=false``."""
     try:
-        token = _current.set(_gate_state_from_settings(parse_gate_settings(text)))
+        state = _gate_state_from_settings(parse_gate_settings(text))
     except ValueError as error:
         raise BadInput(f"--feature-gates: {error}") from None
-    try:
+    with setting(_current, state):
         yield
-    finally:
-        _current.reset(token)
 
 
 def current_disabled_gates() -> frozenset[str]:

@@ -18,8 +18,8 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, is_attachable
 from wavetank.model.api.volume_binding import (
-    DEFAULT_CLASS_ANNOTATION,
     NO_PROVISIONER,
+    is_default_class,
     storage_class_name_of,
 )
 from wavetank.model.identity_cache import memoize_last_call
@@ -80,10 +80,7 @@ def _claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim
     ] or [
         each
         for each in manifests.of_kind("StorageClass")
-        if each.metadata.name == class_name
-        or (
-            class_name is None and each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
-        )
+        if each.metadata.name == class_name or (class_name is None and is_default_class(each))
     ]
 
 

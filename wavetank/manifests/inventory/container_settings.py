@@ -8,6 +8,7 @@ from typing import Any
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
+from wavetank.manifests.origins import pod_template_prefix
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
 from wavetank.model.frozen_map import FrozenMap
@@ -24,8 +25,7 @@ _DATABASE_IMAGES = re.compile(
 
 def pod_spec_path(workload: Workload) -> str:
     """Return the path of the pod spec in the workload's manifest."""
-    paths = {"Pod": "spec", "CronJob": "spec.jobTemplate.spec.template.spec"}
-    return paths.get(workload.kind, "spec.template.spec")
+    return f"{pod_template_prefix(workload.kind)}spec"
 
 
 def containers_of(workload: Workload) -> Iterator[tuple[str, Container]]:

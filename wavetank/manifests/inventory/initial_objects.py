@@ -29,6 +29,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.controllers.job.conditions import is_job_finished
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.kubelet.references import config_references
@@ -153,10 +154,7 @@ def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
 
 def _is_finished(obj: Any) -> bool:
     if isinstance(obj, Job):
-        conditions = obj.status.conditions
-        return any(
-            each.type in ("Complete", "Failed") and each.status == "True" for each in conditions
-        )
+        return is_job_finished(obj)
     return isinstance(obj, Pod) and is_terminal(obj)
 
 

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from attrs import evolve
 
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import command_line_of, config_maps_of
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.pod import Container
@@ -81,19 +82,15 @@ def is_allowed(policy: RbacPolicy, user: User, access: AccessAttributes) -> bool
 
 def required_accesses_of(manifests: Manifests, workload: Workload) -> Iterator[RequiredAccess]:
     """Yield what the workload's containers evidently need from the cluster's own API server."""
-    in_namespace = (
-        m for m in manifests.of_kind("ConfigMap") if m.metadata.namespace == workload.namespace
-    )
-    config_maps = {each.metadata.name: each.data for each in in_namespace}
+    config_maps = config_maps_of(manifests, workload.namespace)
     mounted = (
-        nested_object(v, "configMap").get("name")
+        string_field(nested_object(v, "configMap"), "name")
         for _, v in enumerate_list_field(workload.spec.rest, "volumes")
     )
     files = "\n".join(text for name in mounted for text in config_maps.get(name, {}).values())
     for container in (*workload.spec.init_containers, *workload.spec.containers):
         env = _container_environment(container, workload.namespace, config_maps)
-        words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
-        text = _expand_variables(" ".join(words), env)
+        text = _expand_variables(command_line_of(container), env)
         settings = _parse_flags_and_env(text, env)
         if any(name.startswith("config") for name in settings):
             settings = _election_settings(files) | settings

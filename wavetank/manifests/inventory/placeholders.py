@@ -66,13 +66,7 @@ def missing_storage_classes(
         storage_class_name_of(each) for each in claims if not each.spec.rest.get("volumeName")
     }
     for owner in manifests.of_kind("StatefulSet"):
-        for claim in owner.spec.volume_claim_templates:
-            annotations = (claim.get("metadata") or {}).get("annotations") or {}
-            wanted.add(
-                annotations.get(
-                    BETA_STORAGE_CLASS_ANNOTATION, (claim.get("spec") or {}).get("storageClassName")
-                )
-            )
+        wanted.update(template_class_names(owner))
     manual = {storage_class_name_of(each) for each in volumes if "csi" not in each.spec.rest}
     present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
@@ -80,6 +74,14 @@ def missing_storage_classes(
     if None in wanted and not any(map(is_default_class, classes)):
         generated.append(DEFAULT_STORAGE_CLASS)
     return tuple(map(as_placeholder, generated))
+
+
+def template_class_names(stateful_set: Any) -> Iterator[str | None]:
+    """Yield the StorageClass of each claim template. None is the default class."""
+    for template in stateful_set.spec.volume_claim_templates:
+        annotations = (template.get("metadata") or {}).get("annotations") or {}
+        name = (template.get("spec") or {}).get("storageClassName")
+        yield annotations.get(BETA_STORAGE_CLASS_ANNOTATION, name)
 
 
 def as_placeholder(obj: Any) -> Any:

@@ -8,13 +8,13 @@ from typing import Any
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import claim_names
+from wavetank.manifests.inventory.placeholders import template_class_names
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.label_validation import validate_labels
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.volume_binding import (
-    BETA_STORAGE_CLASS_ANNOTATION,
-    DEFAULT_CLASS_ANNOTATION,
     NO_PROVISIONER,
+    is_default_class,
     storage_class_name_of,
 )
 
@@ -32,8 +32,7 @@ def topology_limited_classes(manifests: Manifests, workload: Workload) -> list[S
     return [
         each
         for each in limited
-        if each.metadata.name in names
-        or (None in names and each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true")
+        if each.metadata.name in names or (None in names and is_default_class(each))
     ]
 
 
@@ -44,11 +43,8 @@ def _class_names(manifests: Manifests, workload: Workload) -> Iterator[str | Non
         meta = claim.metadata
         if (meta.namespace, meta.name) in used and not claim.spec.rest.get("volumeName"):
             yield storage_class_name_of(claim)
-    is_stateful = workload.kind == "StatefulSet"
-    for template in workload.template_of.spec.volume_claim_templates if is_stateful else ():
-        annotations = (template.get("metadata") or {}).get("annotations") or {}
-        name = (template.get("spec") or {}).get("storageClassName")
-        yield annotations.get(BETA_STORAGE_CLASS_ANNOTATION, name)
+    if workload.kind == "StatefulSet":
+        yield from template_class_names(workload.template_of)
 
 
 def allowed_topology_labels(

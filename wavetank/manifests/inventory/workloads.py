@@ -21,10 +21,12 @@ from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.codec import decode
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
+from wavetank.model.api.meta import with_annotation as with_annotation
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.model.controllers.job.conditions import is_job_finished
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.values import frozen
@@ -85,8 +87,7 @@ class Workload:
         obj = self.template_of
         if self.kind != "Job":
             return self.replicas
-        conditions = {each.type for each in obj.status.conditions if each.status == "True"}
-        if obj.spec.suspend or conditions & {"Complete", "Failed"}:
+        if obj.spec.suspend or is_job_finished(obj):
             return 0
         if obj.spec.completions is None:
             return 0 if obj.status.succeeded else self.replicas
@@ -208,12 +209,6 @@ def representative_pod(obj: Any) -> Pod | None:
 def job_spec_of(obj: Job | CronJob) -> JobSpec:
     """Return the spec of a Job, or of the Jobs that a CronJob creates."""
     return obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
-
-
-def with_annotation(obj: Any, name: str, value: str) -> Any:
-    """Return an object or a pod template with an annotation set."""
-    annotations = obj.metadata.annotations.set(name, value)
-    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
 
 
 def with_pod_spec(obj: Any, spec: PodSpec) -> Any:

@@ -52,6 +52,7 @@ from wavetank.manifests.repository.workspace import (
     parse_mapping,
 )
 from wavetank.manifests.unread import UnreadReason
+from wavetank.model.api.selectors import Requirement, matches_requirement
 
 MAX_APPLICATIONS = 2_000
 """The most Applications of one ApplicationSet that are rendered."""
@@ -425,13 +426,11 @@ def _normalize_dns_name(name: str) -> str:
 
 def _selector_matches(selector: Document, labels: dict[str, str]) -> bool:
     for each in selector.each("matchExpressions"):
-        value, operator = labels.get(each.get("key")), each.get("operator")
+        operator, values = each.get("operator"), tuple(each.get("values", []))
         if operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
             fix = "use In, NotIn, Exists or DoesNotExist"
             raise NotRendered(f"a selector has the unknown operator {short_repr(operator)}", fix)
-        holds = value in each.get("values", []) if operator.endswith("In") else value is not None
-        # NotIn and DoesNotExist negate In and Exists.
-        if holds == ("Not" in operator):
+        if not matches_requirement(Requirement(each.get("key"), operator, values), labels):
             return False
     return all(
         labels.get(k) == format_parameter_value(v)
