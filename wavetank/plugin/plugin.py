@@ -14,7 +14,8 @@ from __future__ import annotations
 import os
 import sys
 from argparse import SUPPRESS
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
@@ -176,37 +177,40 @@ def pytest_configure(config: pytest.Config) -> None:
     from wavetank.plugin.options import requested_hunts
     from wavetank.plugin.real import find_releases
 
-    try:
+    with _as_usage_error():
         load_extensions(names)
         find_releases(config)
         if wants_hunt:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
+
+
+@contextmanager
+def _as_usage_error() -> Iterator[None]:
+    """Report bad input as a mistake in pytest's options, without a traceback."""
+    try:
+        yield
     except BadInput as error:
         raise pytest.UsageError(escape_output(str(error))) from None
 
 
 def _fix_seconds(config: pytest.Config) -> tuple[float | None, float | None]:
     """Return the limit for fixes on the command line, and that in the configuration file."""
-    try:
+    with _as_usage_error():
         return (
             parse_fix_seconds("--tank-fix-seconds", config.getoption("tank_fix_seconds")),
             parse_fix_seconds("tank_fix_seconds", config.getini("tank_fix_seconds")),
         )
-    except BadInput as error:
-        raise pytest.UsageError(str(error)) from None
 
 
 def _job_settings(config: pytest.Config) -> JobSettings:
     """Return where timelines are played. Also check the setting for their progress."""
-    try:
+    with _as_usage_error():
         log_seconds()
         return JobSettings(
             parse_jobs("--tank-jobs", config.getoption("tank_jobs")),
             parse_jobs("tank_jobs", config.getini("tank_jobs")),
             config.getoption("tank_dask") or config.getini("tank_dask") or None,
         )
-    except BadInput as error:
-        raise pytest.UsageError(str(error)) from None
 
 
 def _is_option_set(config: pytest.Config, name: str) -> bool:

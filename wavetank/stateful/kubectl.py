@@ -141,8 +141,7 @@ class Kubectl:
         self, workload: str | KubeObject, replicas: int, namespace: str | None = None
     ) -> bool:
         """Set the replica count of a Deployment or StatefulSet."""
-        if type(replicas) is not int or replicas < 0:
-            raise BadInput(f"scale: replicas={replicas!r}: expected a number of 0 or more")
+        checked_count("scale", "replicas", replicas)
         name = self._workload(workload, namespace, _WORKLOAD_KINDS[:2])
         if (watcher := self._execution.setup.watcher) is not None:
             watcher.note_scale(workload, namespace, replicas)

@@ -10,7 +10,7 @@ from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.engine.search import search
 from wavetank.search.timelines.search import SearchStage
-from wavetank.stateful.execution.script_replay import new_machine_of_class
+from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.options.assumptions import runs_like_timelines
 from wavetank.stateful.options.closing_servers import describe_failure_if_closed
 from wavetank.stateful.phases.context import MachineTest
@@ -30,8 +30,7 @@ MAX_PODS_FOR_ALL_RUNS = 20
 def search_timelines_of_class(test: MachineTest, wanted: settings) -> None:
     """Search the timelines of the runner's test, and leave the outcome in ``test.timelines``."""
     with suppress(UnsatisfiedAssumption):  # from __init__; a test case will try again
-        first = new_machine_of_class(test.machine)
-        first._wavetank.clean_up()
+        first = new_template_machine(test.machine)
         if has_timelines(first):
             test.timelines = search_under_all_assumptions(first, wanted)
 
