@@ -57,6 +57,19 @@ if TYPE_CHECKING:
 MAX_LISTED = 4
 """Most built-in coverage targets, and most rejections, that a summary lists."""
 
+_SUMMED_FIELDS = (
+    "reached",
+    "refinement",
+    "sampled",
+    "faults",
+    "operations",
+    "timeouts",
+    "used_images",
+    "unrecovered",
+    "accepted",
+)
+"""The sets and counters that each process starts empty, and that are added up afterwards."""
+
 _MODEL_NOT_CHECKED = (
     "the built-in invariants of wavetank's model were not checked; "
     "set check_model = True or pass --tank-check-model"
@@ -169,22 +182,14 @@ class MachineTotals:
             self,
             steps=0,
             targets=frozenset(),
-            reached=set(),
-            refinement=Counter(),
             timelines=None,
             scope=None,
-            sampled=set(),
             calls=dict.fromkeys(self.calls, 0),
-            faults=Counter(),
-            operations=Counter(),
             requests=KubectlCallStats(),
             unevaluated=set(self.own_invariants),
-            timeouts=Counter(),
             queries={},
-            used_images=set(),
-            unrecovered=Counter(),
             gaps={},
-            accepted=set(),
+            **{name: type(getattr(self, name))() for name in _SUMMED_FIELDS},
         )
 
     def add_counts(self, other: MachineTotals) -> None:
@@ -192,20 +197,13 @@ class MachineTotals:
         self.steps += other.steps
         self.notes = tuple(dict.fromkeys((*self.notes, *other.notes)))
         self.targets |= other.targets
-        self.reached |= other.reached
-        self.refinement.update(other.refinement)
-        self.sampled |= other.sampled
+        for name in _SUMMED_FIELDS:
+            getattr(self, name).update(getattr(other, name))
         self.calls = {name: count + other.calls[name] for name, count in self.calls.items()}
-        self.faults.update(other.faults)
-        self.operations.update(other.operations)
         self.requests.add(other.requests)
         self.unevaluated &= other.unevaluated
-        self.timeouts += other.timeouts
         add_matches(self.queries, other.queries)
-        self.used_images |= other.used_images
-        self.unrecovered += other.unrecovered
         self.warnings |= other.warnings
-        self.accepted |= other.accepted
         for key, cause in other.gaps.items():
             note_gap(self.gaps, key, cause)
 
