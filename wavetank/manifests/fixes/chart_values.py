@@ -11,11 +11,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
 from typing import Any
 
+from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.documents import Document
+from wavetank.manifests.field_values import with_value_at_path
 from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path
 from wavetank.manifests.fixes.sources import Sources
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.workspace import merge_values
+from wavetank.model.api.structural.schema import EMPTY_SCHEMA
 
 MAX_GUESSES = 6
 """The most values that are tried for one field."""
@@ -105,10 +108,8 @@ def _names_object(value: _Keys, place: SourceLocation) -> bool:
     return any(key.lower() in f"{place.template} {place.object}".lower() for key in value[:-1])
 
 
-def _paths_in(values: Any, parent: _Keys = ()) -> Iterator[_Keys]:
-    for key, each in values.items() if isinstance(values, dict) else ():
-        yield (*parent, key)
-        yield from _paths_in(each, (*parent, key))
+def _paths_in(values: Any) -> Iterator[_Keys]:
+    return (path for path, _ in walk_values(values, enters_lists=False) if path)
 
 
 def _files(sources: Sources) -> list[str]:
@@ -132,11 +133,6 @@ def _with_values(sources: Sources, values: Mapping[_Keys, Any]) -> Sources:
     for keys, value in values.items():
         file = _setting_file(sources, sources.rendering.values, keys) or _files(sources)[-1]
         sources = sources.with_settings(
-            file, _with_key(sources.settings(file).plain(), keys, value)
+            file, with_value_at_path(sources.settings(file).plain(), EMPTY_SCHEMA, keys, value)
         )
     return sources
-
-
-def _with_key(data: Any, keys: _Keys, value: Any) -> Any:
-    fields = data if isinstance(data, dict) else {}
-    return fields | {keys[0]: _with_key(fields.get(keys[0]), keys[1:], value)} if keys else value
