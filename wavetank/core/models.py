@@ -14,7 +14,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.support.discovery import invariant_modules
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, truncate_name
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
 from wavetank.model.faults import FaultStep
@@ -288,19 +288,14 @@ def model_named(name: str) -> Model[Any]:
     """
     entry = model_entry_named(name)
     added = tuple(_controllers.values()) if entry.has_controllers else ()
-    try:
+    with errors_at(", ".join(each.place for each in added) or name, ValueError):
         model = entry.make(tuple(each.what for each in added))
-    except ValueError as error:
-        locations = ", ".join(each.place for each in added) or name
-        raise BadInput(f"{locations}: {error}") from None
     for each in _added_rules(name):
         is_inherited = each not in _rules.get(name, ())
         if is_inherited and any(model_rule.name == each.what.name for model_rule in model.rules):
             continue
-        try:
+        with errors_at(each.place, ValueError):
             model = model.with_rules(_adapt_rule_to_model(each.what, entry, model))
-        except ValueError as error:
-            raise BadInput(f"{each.place}: {error}") from None
     return model
 
 

@@ -36,7 +36,7 @@ from wavetank.core.models import (
 )
 from wavetank.core.scene import Scene
 from wavetank.core.support.discovery import invariant_modules
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.invariants.own.tracking import track_controller
 from wavetank.model.api.kind_names import built_in_kind_for, register_kinds
@@ -105,10 +105,8 @@ def add_controller(
     for kind in controller.kinds:
         if (built_in_kind := built_in_kind_for(kind)) not in (None, kind):
             raise BadInput(f"{place}: unknown kind {kind!r}; did you mean {built_in_kind!r}?")
-    try:
+    with errors_at(place, ValueError):
         register_controller(controller, place)
-    except ValueError as error:
-        raise BadInput(f"{place}: {error}") from None
     register_kinds(controller.kinds)
     for module in CUSTOM_CONTROLLER_INVARIANTS:
         import_module(module)
@@ -121,12 +119,10 @@ def add_plugin(plugin: Plugin) -> None:
     """Add a custom plugin to every scheduler. A profile can list it in ``disabled``."""
     place = caller_location()
     built = build_scheduler(plugins=(validate_plugin(plugin, place),))
-    try:
+    with errors_at(place, ValueError):
         register_controller(
             evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place
         )
-    except ValueError as error:
-        raise BadInput(f"{place}: {error}") from None
 
 
 def add_defect(defect: Defect) -> None:
@@ -136,7 +132,7 @@ def add_defect(defect: Defect) -> None:
     in all variants of its model.
     """
     place = caller_location()
-    try:
+    with errors_at(place, ValueError, BadInput):
         if not isinstance(defect, Defect):
             raise ValueError(f"expected a Defect, found {type(defect).__name__}")
         model = model_named(defect.model)
@@ -145,8 +141,6 @@ def add_defect(defect: Defect) -> None:
         for name in defect.breaks:
             lookup_invariant(model, name)
         register_defect(defect, place)
-    except (ValueError, BadInput) as error:
-        raise BadInput(f"{place}: {error}") from None
 
 
 @keyword_aliases(layer="model")
@@ -163,10 +157,8 @@ def add_model(
     place = caller_location()
     check_model(model, place)
     check_scene_and_invariants(scene, invariants, place)
-    try:
+    with errors_at(place, ValueError):
         register_model(ModelEntry(model.name, lambda _: model, invariants, scene), place)
-    except ValueError as error:
-        raise BadInput(f"{place}: {error}") from None
     for rule in model.rules:
         check_rule(model.name, rule, place)
         exercise_rule(model, rule, place)

@@ -29,7 +29,7 @@ from wavetank.core.runs.step_failures import (
     hang_watchdog,
     running_step,
 )
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, truncate_name
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.model.api.kind_names import QueryError
@@ -136,14 +136,12 @@ def _exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
             f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
             "values to try for each field, in order"
         )
-    try:
+    with errors_at(f"{place}: {description}", ContractViolation):
         check_rule_contract(
             model,
             rule,
             lambda call_name, call: _call_user_code(place, f"{description}: {call_name}", call),
         )
-    except ContractViolation as error:
-        raise BadInput(f"{place}: {description}: {error}") from None
 
 
 def _check_fault_name(model: Model[Any], rule: Row[Any], description: str) -> None:

@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.core.defects.bank import put_back
 from wavetank.core.histories.jepsen import History
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.histories.offline import Operation, Specification
@@ -33,10 +33,8 @@ def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) ->
     """Return a trace's :func:`history_of_run`, with its defect. ``where`` names it in errors."""
     with put_back(defect_of(trace)):
         model = model_named(trace.model)
-        try:
+        with errors_at(where, BadInput):
             return history_of_run(model, trace.config, trace.actions, watch_caches=watch_caches)
-        except BadInput as error:
-            raise BadInput(f"{where}: {error}") from None
 
 
 def history_of_run(

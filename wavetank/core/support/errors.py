@@ -2,12 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from difflib import get_close_matches
 
 
 class BadInput(Exception):
     """Invalid user input. The message names the file, line or field, and says what is expected."""
+
+
+@contextmanager
+def errors_at(where: str, *kinds: type[Exception]) -> Iterator[None]:
+    """Raise an error of these ``kinds`` from the block as ``BadInput``, prefixed with ``where``."""
+    try:
+        yield
+    except kinds as error:
+        raise BadInput(f"{where}: {error}") from None
 
 
 MAX_NAME_LENGTH = 100

@@ -8,20 +8,20 @@ releases are migrated on load. Writing is atomic and never overwrites a file wit
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from hashlib import blake2b
 from itertools import zip_longest
 from operator import attrgetter
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to
 from wavetank.core.extensions import invariants_for, lookup_invariant, missing_extensions
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_after, why_not_enabled
 from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
 from wavetank.core.support.temporary_files import link_if_absent, write_temporary
 from wavetank.core.traces.bounds import check_config
@@ -37,8 +37,6 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.renamed import released_name
 from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Model
-
-T = TypeVar("T")
 
 TRACE_FORMAT = "wavetank trace"
 
@@ -160,7 +158,8 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
             f"{where}: the trace needs {needs}; add that option (in pytest, list the file under "
             "tank_with in the configuration, or import it in conftest.py)"
         )
-    model = _look_up_with_location(where, "layer", lambda: model_named(parts["layer"]))
+    with errors_at(f"{where}: $.layer", BadInput):
+        model = model_named(parts["layer"])
     if parts["version"] == 1:
         from wavetank.core.traces.first_release.recognition import is_from_first_release
 
@@ -222,18 +221,16 @@ def _build_trace(
     if is_own_check or (is_viewed and parts["invariant"].isidentifier()):
         invariant = placeholder_invariant(parts["invariant"])
     else:
-        invariant = _look_up_with_location(
-            where,
-            "invariant",
-            lambda: lookup_invariant(model, parts["invariant"], parts["defect"] or ""),
-        )
+        with errors_at(f"{where}: $.invariant", BadInput):
+            invariant = lookup_invariant(model, parts["invariant"], parts["defect"] or "")
     if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
         raise BadInput(
             f"{where}: $.verdict: {parts['verdict']!r} is said of what must happen eventually; "
             f"{invariant.name} is {invariant.kind.value}, so it can only be 'violated'"
         )
     if parts["defect"] is not None:
-        defect = _look_up_with_location(where, "defect", lambda: defect_named(parts["defect"]))
+        with errors_at(f"{where}: $.defect", BadInput):
+            defect = defect_named(parts["defect"])
         if not is_applicable_to(defect, model):
             raise BadInput(
                 f"{where}: $.defect: {defect.id} is a defect of {defect.model}, which the "
@@ -243,10 +240,8 @@ def _build_trace(
     actions, loop = (_parse_actions(parts, name, model, where) for name in ("actions", "loop"))
     config = from_json_data(model.config, parts["config"], where, "$.config")
     check_config(model, config, where)
-    try:
+    with errors_at(f"{where}: $.config: no state can be built from it", Exception):
         model.start(config)
-    except Exception as error:
-        raise BadInput(f"{where}: $.config: no state can be built from it: {error}") from None
     return Trace(
         model=parts["layer"],
         config=config,
@@ -311,14 +306,6 @@ def _parse_actions(
         values = {key: value for key, value in item.items() if key != "do"}
         actions.append(from_json_data(kind, values, where, path))
     return tuple(actions)
-
-
-def _look_up_with_location(where: str, field: str, find: Callable[[], T]) -> T:
-    """Return ``find()``, adding the file and field to the error for an unknown name."""
-    try:
-        return find()
-    except BadInput as error:
-        raise BadInput(f"{where}: $.{field}: {error}") from None
 
 
 def _check_fields(parts: dict[str, Any], where: str) -> None:

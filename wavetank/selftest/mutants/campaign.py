@@ -22,7 +22,7 @@ from attrs import asdict, evolve, frozen
 import wavetank.model
 from wavetank.core.support.code_digest import HUNT_PACKAGES, code_digest
 from wavetank.core.support.deprecation import present_model_paths
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, truncate_name
 from wavetank.core.support.forking import receive_results
 from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 from wavetank.selftest.mutants.oracles import VerdictStream
@@ -170,10 +170,8 @@ class VerdictCache:
         self.path, self.code = path, code_digest((*HUNT_PACKAGES, "selftest"))
         self.known: dict[tuple[str, str, str], tuple[float, int, MutantVerdict]] = {}
         self._digests: dict[tuple[Path, ...], str] = {}
-        try:
+        with errors_at(f"--keep {path}: cannot be read", OSError, UnicodeDecodeError):
             text = path.read_text(encoding="utf-8") if path.exists() else ""
-        except (OSError, UnicodeDecodeError) as error:
-            raise BadInput(f"--keep {path}: cannot be read: {error}") from None
         self.is_cut_off = not text.endswith("\n") and text != ""
         for number, line in enumerate(text.splitlines(), 1):
             try:

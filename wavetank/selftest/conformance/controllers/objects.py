@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import errors_at
 from wavetank.model.api.codec import Undecodable, decode
 
 T = TypeVar("T")
@@ -12,7 +12,5 @@ T = TypeVar("T")
 
 def decode_recorded_object(kind: type[T], data: Any) -> T:
     """Decode an object of this type. Raises :class:`BadInput` with the invalid field."""
-    try:
+    with errors_at(f"invalid {kind.__name__}", Undecodable):
         return decode(kind, data)
-    except Undecodable as error:
-        raise BadInput(f"invalid {kind.__name__}: {error}") from None

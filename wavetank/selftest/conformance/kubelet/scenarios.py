@@ -19,7 +19,7 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.errors import BadInput, errors_at, short_repr
 from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
@@ -155,10 +155,8 @@ def read_scenarios(path: Path) -> Iterator[Any]:
                 raise BadInput(
                     f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
                 )
-        try:
+        with errors_at(f"{path}:{number}: images", AttributeError, TypeError, ValueError):
             behaviours_by_image(scenario)
-        except (AttributeError, TypeError, ValueError) as error:
-            raise BadInput(f"{path}:{number}: images: {error}") from None
         if not all(map(_is_valid_move, scenario["moves"])):
             raise BadInput(
                 f"{path}:{number}: moves: expected entries of the form [second, method, kind, "

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.errors import BadInput, errors_at, short_repr
 from wavetank.model.apiserver.admission.config import plugins
 from wavetank.selftest.conformance.json_lines import read_json_lines
 
@@ -117,10 +117,8 @@ def parse_admission_plugins(said: str, at: str = "") -> tuple[str, ...]:
     :class:`BadInput`.
     """
     enabled = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
-    try:
+    with errors_at(at, ValueError):
         return plugins(enabled, [word[1:] for word in said.split() if word[0] == "-"])
-    except ValueError as error:
-        raise BadInput(f"{at}: {error}") from None
 
 
 def _parse_step(data: Any, location: str) -> RecordedRequest:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from attrs import field, frozen, mutable
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.directive import Argument, parse_directive
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_int
@@ -61,10 +61,8 @@ class ScriptBlock:
 
 def read_script(path: Path) -> tuple[ScriptBlock, ...]:
     """Return the blocks of a script, in order. Raises :class:`BadInput` if it is malformed."""
-    try:
+    with errors_at(f"{path}: cannot be read", OSError, UnicodeDecodeError):
         text = path.read_bytes().decode("utf-8-sig")
-    except (OSError, UnicodeDecodeError) as error:
-        raise BadInput(f"{path}: cannot be read: {error}") from None
     lines = tuple(line.removesuffix("\r") for line in text.split("\n"))
     return _ScriptParser(str(path), lines[:-1] if lines[-1] == "" else lines).blocks()
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft_trace.event import (
     CONF_CHANGE_ACTIONS,
@@ -36,10 +36,8 @@ def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Trac
     If ``passed_over`` is given, events with names unknown to etcd's tracer are counted in it
     instead of being rejected.
     """
-    try:
+    with errors_at(f"{path}: cannot be read as text", OSError, UnicodeDecodeError):
         lines = Path(path).read_text(encoding="utf-8-sig").split("\n")
-    except (OSError, UnicodeDecodeError) as error:
-        raise BadInput(f"{path}: cannot be read as text: {error}") from None
     return parse_trace(lines, path, passed_over)
 
 
