@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import signal
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from math import inf
 from time import monotonic
+from types import FrameType
 
 STOP_SIGNALS = tuple(
     getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)
@@ -22,22 +23,15 @@ REPEATED_SIGNAL_SECONDS = 2.0
 """Signals that arrive within this time count as one interrupt."""
 
 
-@contextmanager
-def sigterm_as_interrupt() -> Iterator[None]:
+def sigterm_as_interrupt() -> AbstractContextManager[None]:
     """Within the block, raise ``KeyboardInterrupt`` on SIGTERM and SIGHUP.
 
     Leaves alone a signal that has a handler or is ignored (``nohup``). Does nothing outside the
     main thread.
     """
-    is_main = threading.current_thread() is threading.main_thread()
-    taken = [each for each in STOP_SIGNALS if is_main and signal.getsignal(each) is signal.SIG_DFL]
-    for each in taken:
-        signal.signal(each, signal.default_int_handler)
-    try:
-        yield
-    finally:
-        for each in taken:
-            signal.signal(each, signal.SIG_DFL)
+    return _replacing_handlers(
+        STOP_SIGNALS, lambda before: before is signal.SIG_DFL, signal.default_int_handler
+    )
 
 
 @contextmanager
@@ -85,13 +79,25 @@ class RaiseOnce:
             raise KeyboardInterrupt
 
 
-@contextmanager
-def handling_interrupts(handler: Callable[[int, object], None]) -> Iterator[None]:
+def handling_interrupts(handler: Callable[[int, object], None]) -> AbstractContextManager[None]:
     """Within the block, call ``handler`` for each signal that would raise ``KeyboardInterrupt``."""
+    return _replacing_handlers(
+        (signal.SIGINT, *STOP_SIGNALS),
+        lambda before: before is signal.default_int_handler or isinstance(before, RaiseOnce),
+        handler,
+    )
+
+
+@contextmanager
+def _replacing_handlers(
+    signals: Iterable[int],
+    is_replaced: Callable[[object], bool],
+    handler: Callable[[int, FrameType | None], object],
+) -> Iterator[None]:
+    """Within the block, give ``handler`` those signals whose present handler ``is_replaced``."""
     is_main = threading.current_thread() is threading.main_thread()
     with ExitStack() as stack:
-        for each in (signal.SIGINT, *STOP_SIGNALS) if is_main else ():
-            before = signal.getsignal(each)
-            if before is signal.default_int_handler or isinstance(before, RaiseOnce):
+        for each in signals:
+            if is_main and is_replaced(signal.getsignal(each)):
                 stack.callback(signal.signal, each, signal.signal(each, handler))
         yield

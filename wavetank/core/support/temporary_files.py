@@ -21,6 +21,15 @@ def write_temporary(text: str, folder: Path) -> Path:
     return path
 
 
+def replace_atomically(path: Path, text: str) -> None:
+    """Write ``text`` to a temporary file, and move that to ``path``."""
+    temporary = write_temporary(text, path.parent)
+    try:
+        temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
 def link_if_absent(path: Path, temporary: Path) -> bool:
     """Give the temporary file the name ``path``. Returns False if that name is taken."""
     try:

@@ -23,7 +23,11 @@ from wavetank.core.runs.run import state_after, why_not_enabled
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
-from wavetank.core.support.temporary_files import link_if_absent, write_temporary
+from wavetank.core.support.temporary_files import (
+    link_if_absent,
+    replace_atomically,
+    write_temporary,
+)
 from wavetank.core.traces.bounds import check_config
 from wavetank.core.traces.codec import (
     check_printable_text,
@@ -422,11 +426,7 @@ def replace_file(path: Path, text: str) -> None:
     target = path.resolve()
     try:
         target.parent.mkdir(parents=True, exist_ok=True)
-        temporary = write_temporary(text, target.parent)
-        try:
-            temporary.replace(target)
-        finally:
-            temporary.unlink(missing_ok=True)
+        replace_atomically(target, text)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
 
