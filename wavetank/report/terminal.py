@@ -128,7 +128,6 @@ def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
     lines: list[str] = []
     width = len(str(len(trace.actions)))
     scene = scene_for_model(trace.model)
-    is_own_check = trace.machine is not None and trace.machine.is_own_check
     with put_back(defect_of(trace)):
         for replayed in replay_steps(trace):
             if isinstance(replayed, ReplayStep):
@@ -140,7 +139,9 @@ def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
                     truncate_line(f"  {'':>{width}}  > {each}")
                     for each in collapse_repeats(observations)
                 )
-                if not is_own_check and (violating := describe_violating_step(replayed, scene)):
+                if not trace.is_own_check and (
+                    violating := describe_violating_step(replayed, scene)
+                ):
                     lines.append(truncate_line(f"  {'':>{width}}  {violating}"))
             else:
                 lines.append(f"  then recovery without faults: {describe_recovery_phase(replayed)}")

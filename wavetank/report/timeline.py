@@ -147,7 +147,7 @@ class Timeline:
 
     def _mark_calls(self, trace: Trace) -> None:
         calls = trace.machine.calls if trace.machine else ()
-        self.is_own_check = trace.machine is not None and trace.machine.is_own_check
+        self.is_own_check = trace.is_own_check
         self.ends_in_teardown = self.is_own_check and bool(trace.machine and trace.machine.ends)
         for position, step in enumerate(self.steps[1 : len(trace.actions) + 1]):
             begun = tuple(line.strip() for line in format_rule_calls(trace, position))

@@ -15,12 +15,14 @@ from functools import cache
 from hashlib import sha256
 from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER
+from operator import attrgetter
 from pathlib import Path
 from types import CodeType
 from typing import NamedTuple
 
 from wavetank.core.conditions.goals import ProbeSite
 from wavetank.core.conditions.instrument import PROBE_LAMBDA_MARKER, instrument
+from wavetank.core.support.relations import group_by
 
 _HASH_SIZE = sha256().digest_size
 
@@ -77,10 +79,8 @@ def _instrument_and_compile(source: bytes, filename: str, thorough: bool) -> Com
 
 def _group_code_objects(module: CodeType) -> dict[object, list[CodeType]]:
     """Group a module's code objects by name, line and free variables. Lambdas can share these."""
-    found: dict[object, list[CodeType]] = {}
-    for code in _nested_code_objects(module):
-        found.setdefault((code.co_qualname, code.co_firstlineno, code.co_freevars), []).append(code)
-    return found
+    identity = attrgetter("co_qualname", "co_firstlineno", "co_freevars")
+    return group_by(_nested_code_objects(module), identity)
 
 
 def _nested_code_objects(code: CodeType) -> Iterator[CodeType]:

@@ -20,6 +20,7 @@ from typing import Any, Generic
 
 import attrs
 
+from wavetank.core.runs.fair_loops import is_fault
 from wavetank.core.runs.normal_form import (
     canonicalize_names,
     drop_members,
@@ -168,7 +169,7 @@ def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
         state = attempts.best.state
         alternatives = [
             (*_actions_of_earlier_kinds(attempts.model, state, a)[:1], a)
-            if _is_fault(attempts, a)
+            if is_fault(attempts.model, a)
             else (a,)
             for a in actions
         ]
@@ -215,11 +216,6 @@ def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
                 return
 
 
-def _is_fault(attempts: ShrinkAttempts[W], action: Action) -> bool:
-    rule = attempts.model.rule_of(action)
-    return rule is not None and rule.fault is not None
-
-
 def _collapse_into_schedules(attempts: ShrinkAttempts[W]) -> None:
     """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
     model = attempts.model
@@ -246,9 +242,8 @@ def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
     for kind in dict.fromkeys(map(type, attempts.best.actions)):
         actions = attempts.best.actions
         if compound in actions and kind is not type(compound):
-            run = attempts.breaks([compound if type(each) is kind else each for each in actions])
-            if run is not None and len(run.actions) <= len(actions):
-                attempts.keep(run)
+            substituted = [compound if type(each) is kind else each for each in actions]
+            attempts.shortens(substituted, or_equals=True)
 
 
 def _simplify_actions(attempts: ShrinkAttempts[W]) -> None:
@@ -256,9 +251,8 @@ def _simplify_actions(attempts: ShrinkAttempts[W]) -> None:
     position = 0
     while position < len(actions := attempts.best.actions):
         for simpler in _simpler_actions(attempts, position):
-            run = attempts.breaks([*actions[:position], simpler, *actions[position + 1 :]])
-            if run is not None and len(run.actions) <= len(actions):
-                attempts.keep(run)
+            simplified = [*actions[:position], simpler, *actions[position + 1 :]]
+            if attempts.shortens(simplified, or_equals=True):
                 break
         position += 1
 

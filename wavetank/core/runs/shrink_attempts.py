@@ -90,10 +90,13 @@ class ShrinkAttempts(Generic[W]):
         run = Run(self.model, config, self._checker)
         return run if self._ends_in_violation(run, actions) else None
 
-    def shortens(self, actions: Sequence[Action]) -> bool:
-        """Return whether ``actions`` give a shorter counterexample, and if so make it the best."""
+    def shortens(self, actions: Sequence[Action], *, or_equals: bool = False) -> bool:
+        """Return whether ``actions`` give a shorter counterexample, and if so make it the best.
+
+        With ``or_equals``, one of the same length counts too.
+        """
         run = self.breaks(actions)
-        if run is None or len(run.actions) >= len(self.best.actions):
+        if run is None or len(run.actions) >= len(self.best.actions) + or_equals:
             return False
         self.keep(run)
         return True

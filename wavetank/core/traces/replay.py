@@ -186,7 +186,7 @@ def replay_without_defect(trace: Trace) -> ReplayResult | None:
     defect = defect_of(trace)
     if defect is None or isinstance(defect, Anomaly) or trace.plain_test:
         return None
-    if trace.machine is not None and trace.machine.is_own_check:
+    if trace.is_own_check:
         result: ReplayResult = machine_of(trace).replay_trace(trace)
         if result.findings:
             return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
@@ -299,7 +299,7 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
 
 def is_invariant_external(trace: Trace) -> bool:
     """Return whether a trace's invariant is a machine's method, or in a file that is not loaded."""
-    if trace.machine is not None and trace.machine.is_own_check:
+    if trace.is_own_check:
         return True
     return needs_users_code(trace) and not has_invariant(trace.model, trace.invariant)
 
@@ -380,8 +380,7 @@ def rebase_trace(trace: Trace) -> Trace | None:
                 ):
                     attempts += 1
                     run.follow(_fault_free_steps(model, run.state))
-                is_enabled = not run.findings and why_not_enabled(model, run.state, action) is None
-                if run.findings or (is_enabled and run.step(action)):
+                if run.findings or run.follow((action,)):
                     break
             if not run.findings and _is_liveness_trace(trace, model):
                 run.settle(trace.loop)
