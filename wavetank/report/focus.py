@@ -8,7 +8,7 @@ The result affects only what is emphasised and what is collapsed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import takewhile
+from itertools import groupby, takewhile
 from typing import Any
 
 from attrs import evolve, frozen
@@ -84,7 +84,7 @@ class EventRanker:
             last.violated and last.small and last.phase == "trace" and not timeline.is_own_check
         )
         self._violation_events = last.small[-1].events if is_safety else ()
-        owners = self._collect_owners() if evidence else {}
+        owners = self._collect_owners() if evidence and timeline.scene.cluster else {}
         self.objects = {name for name in owners if self._names(name)}
         if self.is_users_check and read:
             self.objects = self._narrow_objects_read(set(read))
@@ -143,24 +143,12 @@ class EventRanker:
     def _collect_owners(self) -> dict[str, set[str]]:
         """Return the owners of every object that ever existed."""
         owners: dict[str, set[str]] = {}
-        cluster = self.timeline.scene.cluster
-        if cluster is None:
-            return owners
-        previous_keys: Any = None
-        for step in self.timeline.steps:
-            keys = cluster(step.state).store.keys
-            stored = (
-                keys.values()
-                if previous_keys is None
-                else (each[2] for each in keys.changes_from(previous_keys))
+        for obj in self.timeline.written_objects():
+            meta = obj.metadata
+            prefix = f"{meta.namespace}/" if meta.namespace else ""
+            owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
+                f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
             )
-            for obj in (kv.value for kv in stored if kv is not None):
-                meta = obj.metadata
-                prefix = f"{meta.namespace}/" if meta.namespace else ""
-                owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
-                    f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
-                )
-            previous_keys = keys
         return owners
 
     def _names(self, name: str) -> bool:
@@ -317,35 +305,22 @@ def _with_owners_and_dependents(named: set[str], owners: dict[str, set[str]]) ->
 
 def _merge_watch_events(highlights: Sequence[ScoredEvent]) -> Iterator[ScoredEvent]:
     """Merge consecutive watch events on one link that have the same fate."""
-    run: list[ScoredEvent] = []
-    for each in (*highlights, None):
-        if run and (
-            each is None
-            or _watch_link_key(each.event) is None
-            or _watch_link_key(each.event) != _watch_link_key(run[0].event)
-        ):
-            texts = list(
-                dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score))
-            )
-            more = (
-                [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
-                if len(texts) > _MAX_MERGED_EVENTS
-                else []
-            )
-            object_names = tuple(dict.fromkeys(name for h in run for name in h.event.about))
-            event = evolve(
-                run[0].event,
-                message=", ".join(texts[:_MAX_MERGED_EVENTS] + more),
-                about=object_names,
-            )
-            yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
-            run = []
-        if each is not None:
-            run.append(each)
+    for _, group in groupby(highlights, _watch_link_key):
+        run = list(group)
+        texts = list(dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score)))
+        if len(texts) > _MAX_MERGED_EVENTS:
+            texts[_MAX_MERGED_EVENTS:] = [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
+        event = evolve(
+            run[0].event,
+            message=", ".join(texts),
+            about=tuple(dict.fromkeys(name for h in run for name in h.event.about)),
+        )
+        yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
 
 
-def _watch_link_key(event: Event) -> tuple[str, str, Fate] | None:
-    is_watch = isinstance(event, Arrow) and event.traffic is MessageKind.WATCH
-    return (
-        (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None
-    )
+def _watch_link_key(scored: ScoredEvent) -> object:
+    """Return the link and fate of a watch event, or else a value that equals no other."""
+    event = scored.event
+    if isinstance(event, Arrow) and event.traffic is MessageKind.WATCH:
+        return event.source, event.target, event.fate
+    return object()

@@ -171,6 +171,25 @@ class Timeline:
         lane = self.lane(identity)
         return lane.heading or lane.title
 
+    def stored_changes(self, number: int) -> Iterator[tuple[Any, Any]]:
+        """Yield the old and new version of each object that a cluster's step changed in etcd.
+
+        An absent version is None. The initial state counts as creating all its objects.
+        """
+        cluster = self.scene.cluster
+        assert cluster is not None
+        keys = cluster(self.steps[number].state).store.keys
+        if number:
+            for _, old, new in keys.changes_from(cluster(self.steps[number - 1].state).store.keys):
+                yield old and old.value, new and new.value
+        else:
+            yield from ((None, each.value) for each in keys.values())
+
+    def written_objects(self, first: int = 0) -> Iterator[Any]:
+        """Yield each version of an object that a cluster stores, from step ``first`` on."""
+        for number in range(first, len(self.steps)):
+            yield from (new for _, new in self.stored_changes(number) if new is not None)
+
     def end_with(self, findings: tuple[Finding, ...]) -> None:
         """Record the violations, if any, at the last step."""
         if findings:

@@ -9,37 +9,36 @@ from typing import Any
 
 from wavetank.model.api.times import parse_time
 
-_MINUTE, _HOUR, _DAY, _YEAR = 60, 3600, 86400, 365 * 86400
+_SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": 3600, "d": 86400, "y": 365 * 86400}
 
-
-def _format_two_units(seconds: int, large: tuple[int, str], small: tuple[int, str]) -> str:
-    """Format a duration in two units (``2d3h``), omitting the smaller if it is zero (``2d``)."""
-    count, rest = divmod(seconds, large[0])
-    small_count = rest // small[0]
-    return f"{count}{large[1]}" + (f"{small_count}{small[1]}" if small_count else "")
+_UNITS_BELOW_LIMIT = (
+    (2, "m", "s"),
+    (10, "m", "ms"),
+    (3, "h", "m"),
+    (8, "h", "hm"),
+    (2, "d", "h"),
+    (8, "d", "dh"),
+    (2, "y", "d"),
+    (8, "y", "yd"),
+)
+"""Each limit with its unit, and the units of a shorter duration: below 10 m, they are m and s."""
 
 
 def format_duration(seconds: int) -> str:
     """Format a duration: ``5s``, ``3m20s``, ``47m``, ``5h10m``, ``2d3h``, ``30d``."""
     if seconds < -1:
         return "<invalid>"
-    if seconds < 2 * _MINUTE:
-        return f"{max(seconds, 0)}s"
-    if seconds < 10 * _MINUTE:
-        return _format_two_units(seconds, (_MINUTE, "m"), (1, "s"))
-    if seconds < 3 * _HOUR:
-        return f"{seconds // _MINUTE}m"
-    if seconds < 8 * _HOUR:
-        return _format_two_units(seconds, (_HOUR, "h"), (_MINUTE, "m"))
-    if seconds < 2 * _DAY:
-        return f"{seconds // _HOUR}h"
-    if seconds < 8 * _DAY:
-        return _format_two_units(seconds, (_DAY, "d"), (_HOUR, "h"))
-    if seconds < 2 * _YEAR:
-        return f"{seconds // _DAY}d"
-    if seconds < 8 * _YEAR:
-        return _format_two_units(seconds, (_YEAR, "y"), (_DAY, "d"))
-    return f"{seconds // _YEAR}y"
+    for limit, limit_unit, units in _UNITS_BELOW_LIMIT:
+        if seconds < limit * _SECONDS_PER_UNIT[limit_unit]:
+            return _format_in_units(max(seconds, 0), *units)
+    return _format_in_units(seconds, "y")
+
+
+def _format_in_units(seconds: int, large: str, small: str = "") -> str:
+    """Format a duration in one unit or two (``2d3h``), omitting the smaller if it is zero."""
+    count, rest = divmod(seconds, _SECONDS_PER_UNIT[large])
+    small_count = rest // _SECONDS_PER_UNIT[small] if small else 0
+    return f"{count}{large}" + (f"{small_count}{small}" if small_count else "")
 
 
 def format_age(said: Any, now: int) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
 from typing import Any, TypeAlias
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -70,16 +69,9 @@ class AvailabilityTracker:
         return [key_of(each) for each in self._plane(number).objects(Service)]
 
     def _keys_with_changed_endpoints(self) -> set[str]:
-        stores = (control_plane_of(step.state).store.keys for step in self._timeline.steps)
-        changed = (
-            new.value
-            for before, after in pairwise(stores)
-            for _, _, new in after.changes_from(before)
-            if new is not None
-        )
         return {
             f"{obj.metadata.namespace}/{obj.metadata.labels.get(SERVICE_NAME_LABEL)}"
-            for obj in changed
+            for obj in self._timeline.written_objects(first=1)
             if obj.kind == "EndpointSlice"
         }
 

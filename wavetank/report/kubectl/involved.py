@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.events import WARNING, EventRecord
 from wavetank.report.focus import EventRanker
@@ -33,16 +32,12 @@ class InvolvedObjects:
     def _add_backends(self, focus: EventRanker) -> None:
         """Add the pods and workloads that the Services select at any step."""
         services: dict[str, Any] = {}
-        candidates, before = [], None
-        for step in focus.timeline.steps:
-            keys = control_plane_of(step.state).store.keys
-            stored = keys.values() if before is None else (c[2] for c in keys.changes_from(before))
-            for obj in (kv.value for kv in stored if kv is not None):
-                if obj.kind == "Service" and key_of(obj) in self.services:
-                    services[key_of(obj)] = obj
-                elif obj.kind in _KINDS_WITH_PODS:
-                    candidates.append(obj)
-            before = keys
+        candidates = []
+        for obj in focus.timeline.written_objects():
+            if obj.kind == "Service" and key_of(obj) in self.services:
+                services[key_of(obj)] = obj
+            elif obj.kind in _KINDS_WITH_PODS:
+                candidates.append(obj)
         self._names.update(
             object_name(obj)
             for obj in candidates

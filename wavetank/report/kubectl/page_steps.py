@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.events import EventRecord
 from wavetank.report.focus import EventRanker
@@ -46,21 +45,14 @@ class KubectlStepEncoder:
         return {"eventRows": rows, "claimedServices": self._involved.services}
 
     def _changed_pods(self, number: int) -> dict[str, list[Any] | None]:
-        steps = self._timeline.steps
-        keys = control_plane_of(steps[number].state).store.keys
-        changes = (
-            keys.changes_from(control_plane_of(steps[number - 1].state).store.keys)
-            if number
-            else [(key, None, kv) for key, kv in keys.items()]
-        )
         rows: dict[str, list[Any] | None] = {}
-        for _, old, new in changes:
-            stored = new or old
-            if stored is None or (pod := stored.value).kind != "Pod":
+        for old, new in self._timeline.stored_changes(number):
+            pod = new or old
+            if pod is None or pod.kind != "Pod":
                 continue
             if new is None:
                 rows[key_of(pod)] = None
-            elif (row := pod_row(pod)) != (old and pod_row(old.value)):
+            elif (row := pod_row(pod)) != (old and pod_row(old)):
                 rows[key_of(pod)] = [int(self._involved.has(object_name(pod))), *row]
         return rows
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import NodeName, ProcessName
@@ -22,8 +23,6 @@ from wavetank.report.model_views.objects import manifest_of, object_name, short_
 
 MAX_STALE_ROWS = 30
 """Maximum number of stale objects listed for one cache."""
-
-_ZONE_LABEL = "topology.kubernetes.io/zone"
 
 
 def changed_objects(before: ControlPlane | None, plane: ControlPlane) -> dict[str, Any]:
@@ -67,7 +66,7 @@ def _node_status_facts(plane: ControlPlane, name: NodeName) -> Iterator[tuple[st
     else:
         ready = node.status.ready
         yield ("Ready", False) if ready == "True" else (f"Ready={ready}", True)
-        if zone := node.metadata.labels.get(_ZONE_LABEL):
+        if zone := node.metadata.labels.get(ZONE_LABEL):
             yield zone, False
         if node.spec.unschedulable:
             yield "cordoned", True
@@ -121,12 +120,7 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
     found = {}
     for name, server in plane.servers.items():
         if server.cache is not None and (stale := list(stale_watch_cache_objects(plane, name))):
-            revisions_behind = plane.store.revision - server.cache.revision
-            lag = (
-                f"{format_count(revisions_behind, 'revision')} behind"
-                if revisions_behind > 0
-                else "differs from etcd"
-            )
+            lag = _describe_lag(plane, server.cache.revision)
             found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
     for process in plane.names:
         if (
@@ -136,17 +130,16 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
         ):
             continue
         streams = watched_streams(plane, process)
-        revisions_behind = plane.store.revision - min(
-            _last_synced_revision(plane, process, each) for each in streams
-        )
-        if not all(plane.is_watching(process, stream) for stream in streams):
-            lag = "watch closed"
-        elif revisions_behind > 0:
-            lag = f"{format_count(revisions_behind, 'revision')} behind"
-        else:
-            lag = "differs from etcd"
+        synced = min(_last_synced_revision(plane, process, each) for each in streams)
+        is_watching = all(plane.is_watching(process, stream) for stream in streams)
+        lag = _describe_lag(plane, synced) if is_watching else "watch closed"
         found[str(process)] = _cache_row(process_lane(process).identity, lag, stale)
     return found
+
+
+def _describe_lag(plane: ControlPlane, revision: int) -> str:
+    behind = plane.store.revision - revision
+    return f"{format_count(behind, 'revision')} behind" if behind > 0 else "differs from etcd"
 
 
 def _last_synced_revision(plane: ControlPlane, process: ProcessName, stream: str) -> int:

@@ -250,9 +250,9 @@ class InteractiveSession:
             self.trace = self._held_trace(self.last)
         return self._page_update(first, message)
 
-    def _page_update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
+    def _page_update(self, first: int, message: str = "") -> dict[str, Any]:
         self.version += 1
-        options = self.options(self.last if at is None else at)
+        options = self.options(self.last)
         return {"page": self.page(first), "options": options, "message": message}
 
     def take(self, at: int, index: int) -> dict[str, Any]:
