@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
@@ -12,7 +11,6 @@ from typing import Any
 
 from wavetank.core.extensions import lookup_invariant
 from wavetank.invariants.checker import Checker
-from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT_PLUGIN
 from wavetank.model.apiserver.requests import request_target
@@ -20,7 +18,6 @@ from wavetank.model.assembled.served import CLIENT_FACING_CONTROLLERS, served_mo
 from wavetank.model.assembled.served_cluster import complete_cluster_config
 from wavetank.model.client.flags import TERMINATING_VICTIMS_FLAG
 from wavetank.model.client.process import idle_queued_keys
-from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.clock import PassTime, pending_timer_delays
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
@@ -40,9 +37,10 @@ from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_CONTROLLER_1_34
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action, Model, Transition
+from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.stored_names import stored_name
+from wavetank.selftest.conformance.checked_cluster import CheckedCluster
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
 from wavetank.selftest.conformance.cluster.themes import ScenarioSpec
@@ -105,23 +103,16 @@ _REQUEST_LABEL_FORMATS = {
 
 
 @cache
-def _control_plane_model() -> Model[ControlPlane]:
-    return served_model(stock=(*DEFAULT_CONTROLLERS, *_DISABLED_BY_DEFAULT))
+def _checker_of(invariants: tuple[str, ...]) -> Checker[ControlPlane]:
+    model = served_model(stock=(*DEFAULT_CONTROLLERS, *_DISABLED_BY_DEFAULT))
+    return Checker.of(model, [lookup_invariant(model, name) for name in invariants])
 
 
-@cache
-def _failure_invariant_checker() -> Checker[ControlPlane]:
-    return Checker.of(
-        _control_plane_model(),
-        [lookup_invariant(_control_plane_model(), name) for name in REQUEST_FAILURE_INVARIANTS],
-    )
-
-
-class _ModelCluster:
+class _ModelCluster(CheckedCluster):
     """A modelled control plane without kubelets, whose controllers catch up after each write.
 
-    ``refused`` is the share of the controllers' requests that fail. ``broken`` collects
-    the invariant violations.
+    ``refused`` is the share of the controllers' requests that fail. Invariants are checked
+    only if some do.
     """
 
     def __init__(self, story: Any, refused: float = 0) -> None:
@@ -146,21 +137,11 @@ class _ModelCluster:
             begins=format_time(begins),
             release=story["release"],
         )
-        self.plane = _control_plane_model().start(
-            complete_cluster_config(config, FEATURE_GATES, storage_class=False)
+        super().__init__(
+            _checker_of(REQUEST_FAILURE_INVARIANTS if refused else ()),
+            complete_cluster_config(config, FEATURE_GATES, storage_class=False),
         )
-        self.broken: list[str] = []
         self._failure_rate, self._random = refused, Random(begins)
-        self._readings = _failure_invariant_checker().start(self.plane)[0]
-
-    def send(self, method: str, path: str, body: Any, type: str) -> tuple[int, Any]:
-        text = "" if body is None else json.dumps(body)
-        step = _control_plane_model().step(
-            self.plane, Call("story", method, path, content_type=type, body=text)
-        )
-        self.plane = step.state
-        response = next(each.response for each in step.observed if isinstance(each, Responded))
-        return response.code, thaw(response.body)
 
     def move(self, move: Any) -> str:
         refused = self.stage.move(*move)
@@ -171,7 +152,7 @@ class _ModelCluster:
     def wait(self, seconds: int) -> None:
         while seconds:
             step_seconds = min((seconds, *pending_timer_delays(self.plane)))
-            self.plane = _control_plane_model().step(self.plane, PassTime(step_seconds)).state
+            self.plane = self.model.step(self.plane, PassTime(step_seconds)).state
             seconds -= step_seconds
             self._catch_up()
 
@@ -180,7 +161,7 @@ class _ModelCluster:
         for _ in range(MAX_CONTROLLER_PASSES):
             revision, faults = self.plane.store.revision, self.plane.faults
             for action in map(CatchUp, self.plane.names):
-                if _control_plane_model().why_not(self.plane, action) is None:
+                if self.model.why_not(self.plane, action) is None:
                     self._catch_up_process(action)
             passes_without_write = (
                 passes_without_write + 1 if revision == self.plane.store.revision else 0
@@ -191,20 +172,18 @@ class _ModelCluster:
 
     def _catch_up_process(self, action: CatchUp) -> None:
         if not self._failure_rate and self._gate.is_idle:
-            self.plane = _control_plane_model().step(self.plane, action).state
+            self.plane = self.model.step(self.plane, action).state
             return
         for small_step in self._small_steps(action.process):
             if isinstance(small_step, Send) and not self._request_passes(small_step):
-                refusal = RefuseWrite(small_step.process, small_step.key)
-                self._apply_step(refusal, _control_plane_model().step(self.plane, refusal))
-            else:
-                self._apply_step(small_step, _control_plane_model().step(self.plane, small_step))
+                small_step = RefuseWrite(small_step.process, small_step.key)
+            self.go(small_step, self.model.step(self.plane, small_step))
 
     def _small_steps(self, name: ProcessName) -> Iterator[Action]:
         """Yield the small steps by which a process catches up, except for held events."""
 
         def while_enabled(action: Action) -> Iterator[Action]:
-            while _control_plane_model().why_not(self.plane, action) is None:
+            while self.model.why_not(self.plane, action) is None:
                 yield action
 
         etcd_actions = etcd_catch_up_actions(self.plane, self.plane.connections[name])
@@ -233,14 +212,6 @@ class _ModelCluster:
         request = self.plane.processes[send.process].running[number].request
         label_format = _REQUEST_LABEL_FORMATS.get(stored_name(type(request)), "get {}")
         return self._gate.lets_pass(label_format.format(request_target(request)[0]))
-
-    def _apply_step(self, action: Action, step: Transition[ControlPlane]) -> None:
-        if self._failure_rate:
-            self._readings, found = _failure_invariant_checker().read(
-                self._readings, self.plane, action, step
-            )
-            self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
-        self.plane = step.state
 
 
 def first_difference(story: Any) -> dict[str, Any]:

@@ -17,7 +17,6 @@ from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
 from wavetank.selftest.conformance.kubelet.replay import (
     KubeletReplay,
     first_unexpected_difference,
-    kubelet_only_model,
     replay_modes,
 )
 from wavetank.selftest.conformance.kubelet.scenarios import read_scenarios
@@ -68,10 +67,8 @@ class _FaultyReplay(KubeletReplay):
 
     def _next_request(self) -> Send | None:
         """Run the kubelet until it is about to send a request, and return that request."""
-        if kubelet_only_model().why_not(self.plane, CatchUp(self.kubelet)) is None:
-            for small_step, step in kubelet_only_model().transitions(
-                self.plane, CatchUp(self.kubelet)
-            ):
+        if self.model.why_not(self.plane, CatchUp(self.kubelet)) is None:
+            for small_step, step in self.model.transitions(self.plane, CatchUp(self.kubelet)):
                 if isinstance(small_step, Send):
                     return small_step
                 self.go(small_step, step)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from base64 import b64decode
 from collections.abc import Iterator
 from functools import cache
@@ -12,7 +11,6 @@ from wavetank.core.extensions import invariants_for
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.codec import decode
-from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import NodeStatus
 from wavetank.model.api.object_codec import encode_object
@@ -22,7 +20,6 @@ from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.kubelet_fields import add_derived_fields
 from wavetank.model.assembled.served import served_model
 from wavetank.model.cluster import containers
-from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.clock import PassTime, pending_timer_delays
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
@@ -37,6 +34,7 @@ from wavetank.model.kubelet.probe_manager import is_in_initial_delay
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.behaviour import ANY_WORKLOAD, USUAL_PHASE, Durations
 from wavetank.model.machines.machine import Sandbox
+from wavetank.selftest.conformance.checked_cluster import CheckedCluster
 from wavetank.selftest.conformance.kubelet import scenarios
 from wavetank.selftest.conformance.kubelet.timelines import find_differences
 
@@ -91,22 +89,19 @@ def _scenario_config(scenario: Any, driven: bool) -> KubeConfig:
     )
 
 
-class KubeletReplay:
+class KubeletReplay(CheckedCluster):
     """One replay of a scenario on the model.
 
     - ``driven``: if true, the model is not given the containers' behaviours. The replay drives the
       containers with the actions that a hunt would choose from.
     - ``seen``: the observations, in the format of a recording.
-    - ``broken``: the invariant violations.
     """
 
     def __init__(self, story: Any, driven: bool) -> None:
         self.story, self.driven, self.kubelet = story, driven, kubelet_process_name(story["node"])
-        self.plane = kubelet_only_model().start(_scenario_config(story, driven))
+        super().__init__(_kubelet_invariant_checker(), _scenario_config(story, driven))
         self.seen: list[Any] = []
-        self.broken: list[str] = []
         self.second, self._uid = 0, ""
-        self._readings = _kubelet_invariant_checker().start(self.plane)[0]
         self._behaviours, self._kinds = (
             scenarios.behaviours_by_image(story),
             scenarios.compared_kinds(story),
@@ -138,19 +133,15 @@ class KubeletReplay:
 
     def take(self, action: Action) -> bool:
         """Take the action if it is enabled, and return whether it was."""
-        if kubelet_only_model().why_not(self.plane, action) is not None:
+        if self.model.why_not(self.plane, action) is not None:
             return False
-        for small_step, step in kubelet_only_model().transitions(self.plane, action):
+        for small_step, step in self.model.transitions(self.plane, action):
             self.go(small_step, step)
         return True
 
     def go(self, action: Action, step: Transition[ControlPlane]) -> None:
-        """Take one small step and check the invariants."""
-        self._readings, found = _kubelet_invariant_checker().read(
-            self._readings, self.plane, action, step
-        )
-        self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
-        self.plane = step.state
+        """Take one small step, check the invariants, and record what has changed."""
+        super().go(action, step)
         self.look()
 
     def work(self) -> None:
@@ -174,11 +165,7 @@ class KubeletReplay:
         self.look()
 
     def _send_request(self, move: list[Any]) -> Any:
-        method, path, body, type = scenarios.http_request_for_step(self.story, move, uid=self._uid)
-        call = Call("story", method, path, content_type=type, body=json.dumps(body))
-        step = kubelet_only_model().step(self.plane, call)
-        self.plane = step.state
-        return thaw(next(e.response.body for e in step.observed if isinstance(e, Responded)))
+        return self.send(*scenarios.http_request_for_step(self.story, move, uid=self._uid))[1]
 
     @property
     def _sandboxes(self) -> Iterator[Sandbox]:
