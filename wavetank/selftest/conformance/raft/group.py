@@ -152,31 +152,29 @@ class RaftGroup:
     def process_append(self, number: MemberId) -> None:
         """Run one work item of a node's append thread."""
         machine = self.machine(number)
-        if not machine.append_work:
-            self.output.write("no append work to perform")
-            return
-        work = machine.append_work.pop(0)
-        self._print_work_item(work)
-        hard = HardState(work.term, work.vote, work.commit)
-        machine.store(None if hard == HardState() else hard, work.entries, work.snapshot)
-        self._respond(work)
+
+        def store(work: Message) -> None:
+            hard = HardState(work.term, work.vote, work.commit)
+            machine.store(None if hard == HardState() else hard, work.entries, work.snapshot)
+
+        self._process_work("append", machine.append_work, store)
 
     def process_apply(self, number: MemberId) -> None:
         """Run one work item of a node's apply thread."""
-        machine = self.machine(number)
-        if not machine.apply_work:
-            self.output.write("no apply work to perform")
-            return
-        work = machine.apply_work.pop(0)
-        self._print_work_item(work)
-        self._apply(number, work.entries)
-        self._respond(work)
+        queue = self.machine(number).apply_work
+        self._process_work("apply", queue, lambda work: self._apply(number, work.entries))
 
-    def _print_work_item(self, work: Message) -> None:
+    def _process_work(
+        self, thread: str, queue: list[Message], perform: Callable[[Message], None]
+    ) -> None:
+        """Perform the first work item of a thread, and send its responses."""
+        if not queue:
+            self.output.write(f"no {thread} work to perform")
+            return
+        work = queue.pop(0)
         self.output.line("Processing:")
         self.output.line(describe_message(evolve(work, responses=())))
-
-    def _respond(self, work: Message) -> None:
+        perform(work)
         self.output.line("Responses:")
         for response in work.responses:
             self.output.line(describe_message(response))
@@ -212,23 +210,19 @@ class RaftGroup:
         """Do all current work of each node, one kind of work at a time. Return whether there was
         any.
         """
+        kinds: tuple[
+            tuple[str, Callable[[MemberId], object], Callable[[MemberId], object]], ...
+        ] = (
+            ("handling Ready", lambda n: has_ready(self.machine(n).raw), self.process_ready),
+            ("receiving messages", lambda n: n in (m.target for m in self.messages), self.deliver),
+            ("processing append thread", lambda n: self.machine(n).append_work, self._drain_append),
+            ("processing apply thread", lambda n: self.machine(n).apply_work, self._drain_apply),
+        )
         busy = False
-        for number in numbers:
-            if has_ready(self.machine(number).raw):
+        for heading, has_work, do_work in kinds:
+            for number in filter(has_work, numbers):
                 busy = True
-                self._run_with_heading(number, "handling Ready", self.process_ready)
-        for number in numbers:
-            if any(message.target == number for message in self.messages):
-                busy = True
-                self._run_with_heading(number, "receiving messages", self.deliver)
-        for number in numbers:
-            if self.machine(number).append_work:
-                busy = True
-                self._run_with_heading(number, "processing append thread", self._drain_append)
-        for number in numbers:
-            if self.machine(number).apply_work:
-                busy = True
-                self._run_with_heading(number, "processing apply thread", self._drain_apply)
+                self._run_with_heading(number, heading, do_work)
         return busy
 
     def _drain_append(self, number: MemberId) -> None:
