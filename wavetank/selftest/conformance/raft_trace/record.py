@@ -61,6 +61,17 @@ DEFAULT_ACTION_WEIGHTS = (
 
 FALLBACK_ACTION_WEIGHT = 0.3
 
+_LEADER_ACTIONS = (
+    "beat",
+    "check_quorum",
+    "transfer",
+    "unreachable",
+    "snapshot_status",
+    "change_conf",
+)
+_CLUSTER_ACTIONS = ("deliver", "drop", "restart")
+"""The actions that ignore the chosen node. All others need it to be running."""
+
 
 @frozen
 class Plan:
@@ -96,7 +107,9 @@ def record(plan: Plan) -> tuple[TracingEvent, ...]:
     weights = [weight_by_name.get(name, FALLBACK_ACTION_WEIGHT) for name in names]
     for _ in range(plan.actions):
         name = recorder.rng.choices(names, weights)[0]
-        actions[name](recorder.rng.choice(recorder.ids))
+        id_ = recorder.rng.choice(recorder.ids)
+        if recorder.is_applicable(name, id_):
+            actions[name](id_)
     return tuple(recorder.events)
 
 
@@ -106,7 +119,7 @@ class _ModelTraceRecorder:
 
     ``members`` has the running nodes and ``down`` the crashed ones. ``held`` has the
     messages that each node may send only once its Ready is on disk. Each ``do_`` method is an
-    action; an inapplicable action does nothing.
+    action, which is taken only if it :meth:`is_applicable`.
     """
 
     plan: Plan
@@ -125,13 +138,10 @@ class _ModelTraceRecorder:
         for id_ in self.ids:
             snapshot = self.plan.snapshot if id_ <= self.plan.nodes else Snapshot()
             stable = PersistentState(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
-            member, events = start_member(id_, self.plan.config, stable, self.plan.dialect)
-            self.events.extend(events)
+            self.put(id_, start_member(id_, self.plan.config, stable, self.plan.dialect))
             if id_ <= self.plan.nodes and not snapshot.index:
                 peers = self.ids[: self.plan.nodes]
-                member, events = bootstrap(member, peers, self.plan.dialect)
-                self.events.extend(events)
-            self.members[id_] = member
+                self.put(id_, bootstrap(self.members[id_], peers, self.plan.dialect))
 
     def put(self, id_: MemberId, happened: tuple[Member, tuple[TracingEvent, ...]]) -> None:
         self.members[id_], events = happened
@@ -140,16 +150,16 @@ class _ModelTraceRecorder:
     def tell(self, id_: MemberId, message: Message) -> None:
         self.put(id_, deliver_message(self.members[id_], message, self.plan.dialect))
 
-    def leads(self, id_: MemberId) -> bool:
-        return id_ in self.members and self.members[id_].node.role is Role.LEADER
+    def is_applicable(self, action: str, id_: MemberId) -> bool:
+        if id_ not in self.members:
+            return action in _CLUSTER_ACTIONS
+        return action not in _LEADER_ACTIONS or self.members[id_].node.role is Role.LEADER
 
     # -- application actions ------------------------------------------------------------------
 
     def do_work(self, id_: MemberId) -> None:
         """Take the next step of the Ready loop: take, write, send, apply or advance."""
-        member = self.members.get(id_)
-        if member is None:
-            return
+        member = self.members[id_]
         if member.out and id_ in self.held:
             self.members[id_] = persist_ready(member)
             self.flight.extend(self.held.pop(id_))
@@ -164,65 +174,55 @@ class _ModelTraceRecorder:
             self.flight.extend(m for m in messages if not ready.waits_for_sync(m))
 
     def do_time_out(self, id_: MemberId) -> None:
-        if id_ in self.members:
-            self.tell(id_, Message(MessageType.HUP, id_, id_))
+        self.tell(id_, Message(MessageType.HUP, id_, id_))
 
     def do_idle(self, id_: MemberId) -> None:
         """Let an election timeout pass without contact from the leader."""
-        if id_ in self.members:
-            node = self.members[id_].node
-            quiet = evolve(node, election_elapsed=node.config.election_timeout)
-            self.members[id_] = with_node(self.members[id_], quiet)
+        node = self.members[id_].node
+        quiet = evolve(node, election_elapsed=node.config.election_timeout)
+        self.members[id_] = with_node(self.members[id_], quiet)
 
     def do_beat(self, id_: MemberId) -> None:
-        if self.leads(id_):
-            self.tell(id_, Message(MessageType.BEAT, id_, id_))
+        self.tell(id_, Message(MessageType.BEAT, id_, id_))
 
     def do_check_quorum(self, id_: MemberId) -> None:
-        if self.leads(id_) and self.plan.config.check_quorum:
+        if self.plan.config.check_quorum:
             self.tell(id_, Message(MessageType.CHECK_QUORUM, id_, id_))
 
     def do_propose(self, id_: MemberId) -> None:
-        if id_ in self.members:
-            entries = (new_proposal_entry("x"),) * self.rng.choice((1, 1, 1, 2, 3))
-            self.tell(id_, Message(MessageType.PROP, id_, id_, entries=entries))
+        entries = (new_proposal_entry("x"),) * self.rng.choice((1, 1, 1, 2, 3))
+        self.tell(id_, Message(MessageType.PROP, id_, id_, entries=entries))
 
     def do_read(self, id_: MemberId) -> None:
-        if id_ in self.members:
-            context = f"read {len(self.events)}"
-            self.tell(id_, Message(MessageType.READ_INDEX, id_, id_, context=context))
+        context = f"read {len(self.events)}"
+        self.tell(id_, Message(MessageType.READ_INDEX, id_, id_, context=context))
 
     def do_transfer(self, id_: MemberId) -> None:
-        if self.leads(id_):
-            peer = self.rng.choice(self.ids)
-            self.tell(id_, Message(MessageType.TRANSFER_LEADER, peer, id_))
+        peer = self.rng.choice(self.ids)
+        self.tell(id_, Message(MessageType.TRANSFER_LEADER, peer, id_))
 
     def do_unreachable(self, id_: MemberId) -> None:
-        if self.leads(id_):
-            self.tell(id_, Message(MessageType.UNREACHABLE, self.rng.choice(self.ids), id_))
+        self.tell(id_, Message(MessageType.UNREACHABLE, self.rng.choice(self.ids), id_))
 
     def do_snapshot_status(self, id_: MemberId) -> None:
-        if self.leads(id_):
-            reject = self.rng.random() < 0.5
-            peer = self.rng.choice(self.ids)
-            self.tell(id_, Message(MessageType.SNAP_STATUS, peer, id_, reject=reject))
+        reject = self.rng.random() < 0.5
+        peer = self.rng.choice(self.ids)
+        self.tell(id_, Message(MessageType.SNAP_STATUS, peer, id_, reject=reject))
 
     def do_compact(self, id_: MemberId) -> None:
-        if id_ in self.members:
-            node, waiting = self.members[id_].node, self.members[id_].to_apply
-            # A snapshot may cover only applied changes.
-            last = min(node.applied, waiting[0].index - 1) if waiting else node.applied
-            if last > node.log.compacted:
-                index = self.rng.randint(node.log.compacted + 1, last)
-                upto = self.rng.randint(node.log.compacted, min(index, node.unstable.offset - 1))
-                compacted = compact_log(self.members[id_], Index(index), Index(upto))
-                self.members[id_] = self.members[id_] if compacted is None else compacted
+        node, waiting = self.members[id_].node, self.members[id_].to_apply
+        # A snapshot may cover only applied changes.
+        last = min(node.applied, waiting[0].index - 1) if waiting else node.applied
+        if last > node.log.compacted:
+            index = self.rng.randint(node.log.compacted + 1, last)
+            upto = self.rng.randint(node.log.compacted, min(index, node.unstable.offset - 1))
+            compacted = compact_log(self.members[id_], Index(index), Index(upto))
+            self.members[id_] = self.members[id_] if compacted is None else compacted
 
     def do_change_conf(self, id_: MemberId) -> None:
-        if self.leads(id_):
-            change = self.some_change(self.members[id_].node.configuration)
-            entry = new_proposal_entry(change=change)
-            self.tell(id_, Message(MessageType.PROP, id_, id_, entries=(entry,)))
+        change = self.some_change(self.members[id_].node.configuration)
+        entry = new_proposal_entry(change=change)
+        self.tell(id_, Message(MessageType.PROP, id_, id_, entries=(entry,)))
 
     def some_change(self, current: Configuration) -> ConfChange:
         """Return a change that keeps at least two voters, or that leaves a joint configuration."""
@@ -260,9 +260,8 @@ class _ModelTraceRecorder:
             self.flight.pop(self.rng.randrange(len(self.flight)))
 
     def do_crash(self, id_: MemberId) -> None:
-        if id_ in self.members:
-            self.down[id_] = self.members.pop(id_)
-            self.held.pop(id_, None)
+        self.down[id_] = self.members.pop(id_)
+        self.held.pop(id_, None)
 
     def do_restart(self, _: MemberId) -> None:
         for id_ in list(self.down):
