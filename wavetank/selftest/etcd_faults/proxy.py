@@ -81,29 +81,16 @@ class NetworkProxy:
                 self._forward(target, source, member_reader, client_writer),
             )
 
-    async def _serve(self, ports: Mapping[int, tuple[str, int]], ready: asyncio.Event) -> None:
-        servers = [
-            await asyncio.start_server(partial(self._connect, *to), "127.0.0.1", port)
-            for port, to in ports.items()
-        ]
-        ready.set()
-        try:
-            await asyncio.Event().wait()
-        finally:
-            for server in servers:
-                server.close()
-
     @contextmanager
     def open(self, ports: Mapping[int, tuple[str, int]]) -> Iterator[None]:
         """Run the proxy in a ``with`` block. ``ports`` maps a proxy port to (member, its port)."""
         loop = asyncio.new_event_loop()
-        ready = asyncio.Event()
-        serving = loop.create_task(self._serve(ports, ready))
-        loop.run_until_complete(
-            asyncio.wait({serving, loop.create_task(ready.wait())}, return_when="FIRST_COMPLETED")
-        )
-        if serving.done():
-            serving.result()
+        servers = [
+            loop.run_until_complete(
+                asyncio.start_server(partial(self._connect, *to), "127.0.0.1", port)
+            )
+            for port, to in ports.items()
+        ]
         thread = Thread(target=loop.run_forever, daemon=True)
         thread.start()
         try:
@@ -111,6 +98,8 @@ class NetworkProxy:
         finally:
             loop.call_soon_threadsafe(loop.stop)
             thread.join()
+            for server in servers:
+                server.close()
             while tasks := asyncio.all_tasks(loop):
                 for task in tasks:
                     task.cancel()

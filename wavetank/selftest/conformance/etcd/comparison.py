@@ -100,11 +100,8 @@ class SequenceComparison:
     def run(self, steps: Iterable[Step]) -> ResponseDifference | None:
         """Run the steps on both sides. Return the first difference, or None if they agree."""
         try:
-            for step in steps:
-                difference = self.ask(shift_revisions(step, self.began - 1))
-                if difference is not None:
-                    return difference
-            return self._flush_watches()
+            shifted = (shift_revisions(step, self.began - 1) for step in steps)
+            return self._ask_each(shifted) or self._flush_watches()
         finally:
             self.listening.close()
             self.real.close()
@@ -118,13 +115,16 @@ class SequenceComparison:
             "watches": encode_watch_output(self.listening.heard),
         }
 
+    def _ask_each(self, steps: Iterable[Step]) -> ResponseDifference | None:
+        """Run the steps up to the first difference, and return it."""
+        return next(filter(None, map(self.ask, steps)), None)
+
     def _flush_watches(self) -> ResponseDifference | None:
         """Send each watch one more change, after which all its earlier output must have arrived."""
-        for key in dict.fromkeys(self.listening.expected.keys):
-            for step in (Put(key, "last"), DeleteRange(key)):
-                difference = self.ask(step)
-                if difference is not None:
-                    return difference
+        keys = dict.fromkeys(self.listening.expected.keys)
+        changes = (step for key in keys for step in (Put(key, "last"), DeleteRange(key)))
+        if difference := self._ask_each(changes):
+            return difference
         return self._compare_watches(WatchProgress()) if self.listening.expected.keys else None
 
     def _compare_watches(self, step: Step) -> ResponseDifference | None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -138,12 +138,11 @@ class _DifferentialTest:
 @contextmanager
 def start_etcd_with_client(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, EtcdClient]]:
     """Run an etcd that is tuned for speed rather than durability, with a client."""
-    with run_etcd(binary, "--unsafe-no-fsync", "--bcrypt-cost=4", *options) as server:
-        client = EtcdClient(server.address)
-        try:
-            yield server, client
-        finally:
-            client.close()
+    with (
+        run_etcd(binary, "--unsafe-no-fsync", "--bcrypt-cost=4", *options) as server,
+        closing(EtcdClient(server.address)) as client,
+    ):
+        yield server, client
 
 
 def run_scripted_sequences(

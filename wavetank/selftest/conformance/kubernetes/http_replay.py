@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 
@@ -46,15 +46,12 @@ class HttpApiServerClient:
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
         """Return the events that a new watch receives immediately, and end the watch."""
-        connection = self._connect()
-        try:
+        with closing(self._connect()) as connection:
             response = _send(connection, request, f"{request.query}&watch=true")
             if response.status != 200:
                 return HttpResponse(response.status, freeze(json.loads(response.read())))
             self._cluster.end_watches()
             lines = response.read().splitlines()
-        finally:
-            connection.close()
         return tuple(_decode_event(json.loads(line)) for line in lines)
 
     def forget(self) -> None:
@@ -90,9 +87,8 @@ def serve_api_server(release: Release = CURRENT_RELEASE) -> Iterator[HttpApiServ
         watch_window=WATCH_CACHE_CAPACITY,
         release=release.name,
     )
-    with serving(config=with_namespaces(config), time="manual", as_is=True) as cluster:
-        server = HttpApiServerClient(cluster)
-        try:
-            yield server
-        finally:
-            server.close()
+    with (
+        serving(config=with_namespaces(config), time="manual", as_is=True) as cluster,
+        closing(HttpApiServerClient(cluster)) as server,
+    ):
+        yield server
