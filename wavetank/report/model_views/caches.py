@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache
 
 from attrs import frozen
 
 from wavetank.model.apiserver.watch_cache import (
     ALL_KINDS_STREAM,
     CachedObject,
-    WatchCache,
     init_watch_cache,
     split_stream_key,
 )
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.objects import describe_changes
 
@@ -50,24 +51,10 @@ def _summarize_version(version: CachedObject | None) -> str:
     return "absent" if version is None else f"rv {version.resource_version}"
 
 
-class _StoreContents:
-    """The stored objects by stream. The most recent store is cached."""
-
-    def __init__(self) -> None:
-        self._store: Store | None = None
-        self._cache = WatchCache()
-        self._lists: dict[str, Mapping[str, CachedObject]] = {}
-
-    def list(self, store: Store, stream: str) -> Mapping[str, CachedObject]:
-        if store is not self._store:
-            self._store, self._lists = store, {}
-            self._cache = init_watch_cache(store.revision, store.keys.values())
-        if stream not in self._lists:
-            self._lists[stream] = self._cache.list(stream)
-        return self._lists[stream]
-
-
-_STORE_CONTENTS_CACHE = _StoreContents()
+@memoize_last_call
+def _lister_of(store: Store) -> Callable[[str], Mapping[str, CachedObject]]:
+    """Return a function that lists the stored objects of a stream, and caches the list."""
+    return cache(init_watch_cache(store.revision, store.keys.values()).list)
 
 
 def watched_streams(plane: ControlPlane, process: ProcessName) -> list[str]:
@@ -93,11 +80,11 @@ def stale_watch_cache_objects(plane: ControlPlane, server: str) -> Iterator[Stal
 def _diff_cache_with_store(
     plane: ControlPlane, stream: str, cached: Mapping[str, CachedObject]
 ) -> Iterator[StaleObject]:
-    stored = _STORE_CONTENTS_CACHE.list(plane.store, stream)
+    stored = _lister_of(plane.store)(stream)
     for key in (*stored, *(key for key in cached if key not in stored)):
         old, new = cached.get(key), stored.get(key)
         if new is None and "@" in stream:  # it may exist outside the watch's field selector
-            new = _STORE_CONTENTS_CACHE.list(plane.store, stream.partition("@")[0]).get(key)
+            new = _lister_of(plane.store)(stream.partition("@")[0]).get(key)
         if (
             old is None
             or new is None

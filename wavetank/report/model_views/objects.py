@@ -20,6 +20,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.identity_cache import memoize_recent_calls
 
 
 def object_name(obj: Any) -> str:
@@ -75,17 +76,12 @@ def without_default_namespace(text: str) -> str:
 
 
 _MAX_MANIFESTS_CACHED = 4096
-_manifests: dict[int, tuple[Any, dict[str, Any]]] = {}
 
 
+@memoize_recent_calls(_MAX_MANIFESTS_CACHED)
 def manifest_of(obj: Any) -> dict[str, Any]:
     """Return the object as JSON data, which is cached and must not be modified."""
-    if id(obj) not in _manifests:
-        if len(_manifests) >= _MAX_MANIFESTS_CACHED:
-            _manifests.clear()
-        # Keep the object alive, so that its id is not reused.
-        _manifests[id(obj)] = obj, encode_object(obj)
-    return _manifests[id(obj)][1]
+    return encode_object(obj)
 
 
 MAX_FIELDS_SHOWN = 3
