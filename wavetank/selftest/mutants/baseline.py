@@ -25,6 +25,7 @@ from zlib import crc32
 from attrs import frozen
 
 from wavetank.core.runs.run import clear_initial_state_cache
+from wavetank.core.support.relations import group_by, group_pairs
 from wavetank.selftest.mutants.import_hook import rewrite_imports
 from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 from wavetank.selftest.mutants.requests import MutationTestRequest
@@ -67,9 +68,7 @@ def import_with_rewrites(
     case: MutationTestRequest, mutations: Iterable[Mutation], rewrite: Callable[..., Any]
 ) -> list[Any]:
     """Import everything that the oracle needs, and return the rewritten modules of the mutants."""
-    by_file: dict[str, list[Mutation]] = {}
-    for each in mutations:
-        by_file.setdefault(each.file, []).append(each)
+    by_file = group_by(mutations, lambda each: each.file)
     rewrite_imports(
         {
             case.root / file: partial(rewrite, file_mutations)
@@ -213,10 +212,8 @@ def prioritize_trials(
             weights.update({id: weights[id] / 3 for id in paths})
         if by_paths[paths]:
             heappush(best, (-worth(paths), position, paths))
-    by_source: dict[str, list[TrialRecord]] = {}
-    for paths in sorted((paths for paths in by_paths if by_paths[paths]), key=worth, reverse=True):
-        for each in by_paths[paths]:
-            by_source.setdefault(each.source, []).append(each)
+    unchosen = sorted((paths for paths in by_paths if by_paths[paths]), key=worth, reverse=True)
+    by_source = group_pairs((each.source, each) for paths in unchosen for each in by_paths[paths])
     queues = [
         _with_finish_times(chosen, 1),
         *(_with_finish_times(queue, len(by_source)) for queue in by_source.values()),

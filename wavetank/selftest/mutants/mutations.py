@@ -11,6 +11,7 @@ import ast
 from collections import Counter
 from collections.abc import Iterator
 from hashlib import blake2b
+from itertools import accumulate
 
 from attrs import frozen
 
@@ -92,9 +93,7 @@ class SourceText:
     def __init__(self, text: str) -> None:
         self.text = text
         self.lines = text.splitlines(keepends=True)
-        self.begins = [0]
-        for line in self.lines:
-            self.begins.append(self.begins[-1] + len(line))
+        self.begins = list(accumulate(map(len, self.lines), initial=0))
 
     def at(self, line: int, column: int) -> int:
         """Return the character offset of a position. The syntax tree counts columns in bytes."""

@@ -13,10 +13,12 @@ import builtins
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from operator import attrgetter
 from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.support.relations import group_by
 from wavetank.selftest.mutants.mutations import Mutation, SourceText
 
 ACTIVE_MUTANT_VARIABLE = "_the_mistake"
@@ -139,9 +141,7 @@ def _rewrite_sites(
     mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_MutationSite]], ast.AST]
 ) -> ast.Module:
     tree = ast.parse(text)
-    sites_by_node: dict[ast.AST, list[_MutationSite]] = {}
-    for site in _find_sites(tree, text, mutations):
-        sites_by_node.setdefault(site.node, []).append(site)
+    sites_by_node = group_by(_find_sites(tree, text, mutations), attrgetter("node"))
 
     class Wrapping(ast.NodeTransformer):
         def visit(self, node: ast.AST) -> ast.AST:

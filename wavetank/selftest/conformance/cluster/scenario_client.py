@@ -17,11 +17,11 @@ from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, FaultGate
 from wavetank.selftest.conformance.cluster.snapshots import take_snapshot
 from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON_CONTENT_TYPE
 
 RequestSender = Callable[[str, str, Any, str], tuple[int, Any]]
 """Sends a request (method, path, body, content type) and returns the status code and body."""
 
-JSON_CONTENT_TYPE = "application/json"
 SCENARIO_LABEL = "story"
 _UID_PLACEHOLDER_PATTERN = re.compile(r"uid of (\w+) ([\w-]+)")
 

@@ -21,6 +21,7 @@ import yaml
 
 from wavetank.core.support.errors import BadInput, errors_at, short_repr
 from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
+from wavetank.manifests.behaviours import BYTE_FIELDS
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.evolve import evolve
@@ -49,7 +50,6 @@ SETUP_STEPS = [["POST", "PriorityClass", "high", {"value": 1000}]]
 """The moves that are made before any scenario."""
 
 _HTTP_METHODS = ("POST", "GET", "PUT", "PATCH", "DELETE")
-_FIELDS_IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
 
 
 def bundled_scenarios() -> list[Any]:
@@ -111,7 +111,7 @@ def behaviours_by_image(story: Any) -> dict[str, Behaviour]:
     """Return the behaviours by image. Raises ``TypeError`` or ``ValueError`` for an invalid one."""
     found = {}
     for image, settings in story["images"].items():
-        amounts = {key: int(settings.get(key, 0) * 2**20) for key in _FIELDS_IN_MEBIBYTES}
+        amounts = {key: int(settings.get(key, 0) * 2**20) for key in BYTE_FIELDS}
         behaviour = Behaviour(**settings | amounts | {"ports": tuple(settings.get("ports", ()))})
         # A scenario's ``hangs_after`` makes the fake container close its ports.
         found[image] = evolve(behaviour, hangs_after=None, closes_after=behaviour.hangs_after)

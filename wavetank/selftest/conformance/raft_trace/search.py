@@ -18,8 +18,8 @@ from enum import IntEnum
 
 from attrs import define, field, frozen
 
+from wavetank.core.support.relations import group_by
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.log import Log
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import Index
@@ -71,9 +71,7 @@ class ClusterHypothesis:
 
 def with_lookahead(events: Sequence[TracingEvent]) -> Iterator[Sequence[TracingEvent]]:
     """Yield each event with its node's next :data:`LOOKAHEAD_EVENTS`; with all after InitState."""
-    by_node: dict[int, list[TracingEvent]] = defaultdict(list)
-    for event in events:
-        by_node[event.node].append(event)
+    by_node = group_by(events, lambda event: event.node)
     position: dict[int, int] = defaultdict(int)
     for event in events:
         index = position[event.node]
@@ -166,9 +164,7 @@ class TraceSearch:
         """
         alternatives = [found]
         if event.name in APPEND_EVENTS and len(found) > 1:
-            by_log: dict[Log, list[PossibleStep]] = defaultdict(list)
-            for option in found:
-                by_log[option.member.node.log].append(option)
+            by_log = group_by(found, lambda option: option.member.node.log)
             alternatives = list(by_log.values())
         for number, alternative in enumerate(alternatives, start=1):
             after = hypothesis if number == len(alternatives) else hypothesis.fork()

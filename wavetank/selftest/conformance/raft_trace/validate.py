@@ -9,6 +9,7 @@ from time import perf_counter
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.relations import group_by
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft_trace import MAX_CANDIDATE_STATES
@@ -196,13 +197,8 @@ def _validate_with_config(
 
 def nodes_with_unknown_logs(events: Sequence[TracingEvent]) -> set[MemberId]:
     """Return the nodes that first appear with log entries whose terms are unknown."""
-    seen: set[MemberId] = set()
-    found = set()
-    for event in events:
-        if event.node not in seen and event.log > event.commit:
-            found.add(event.node)
-        seen.add(event.node)
-    return found
+    by_node = group_by(events, lambda event: event.node)
+    return {node for node, (first, *_) in by_node.items() if first.log > first.commit}
 
 
 def _explain_failure(

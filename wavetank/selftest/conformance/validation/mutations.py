@@ -12,6 +12,7 @@ from functools import cache
 from random import Random
 from typing import Any, TypeAlias
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.apiserver.json_patch import deep_copy_json
@@ -85,16 +86,13 @@ _RESOURCE_NAME_SAMPLES = (
 )
 
 
-def _load_all_kinds_samples() -> Any:
-    return load_sample_file("all_kinds")
-
-
 @cache
 def valid_objects() -> dict[str, Any]:
     """Return the objects to mutate, by a name such as ``Pod-2``."""
     found: dict[str, Any] = {}
     for obj in map(
-        deep_copy_json, (*load_samples("large", NAMESPACE), *_load_all_kinds_samples()["objects"])
+        deep_copy_json,
+        (*load_samples("large", NAMESPACE), *load_sample_file("all_kinds")["objects"]),
     ):
         obj.pop("status", None)
         obj["metadata"] = {"name": "x"} | obj.get("metadata", {})
@@ -147,7 +145,7 @@ def _random_field_value(random: Random, old: Any, field: FieldSchema, key: str) 
     if type.startswith("{}"):
         names = (
             *(_RESOURCE_NAME_SAMPLES if item.type == "quantity" else _MAP_KEY_SAMPLES),
-            *_load_all_kinds_samples()["keys"].get(key, ()),
+            *load_sample_file("all_kinds")["keys"].get(key, ()),
         )
         name = random.choice(list(old) if old and random.random() < 0.4 else names)
         new = _random_field_value(random, (old or {}).get(name), item, "")
@@ -156,7 +154,7 @@ def _random_field_value(random: Random, old: Any, field: FieldSchema, key: str) 
         return random.choice(
             ({}, {}, "a", *random.choices(_example_values_by_field().get(type, [{}]), k=5))
         )
-    known = (*field.values, *_load_all_kinds_samples()["choices"].get(key, ()))
+    known = (*field.values, *load_sample_file("all_kinds")["choices"].get(key, ()))
     if known and random.random() < 0.5:
         return random.choice((*known, known[0].lower()))
     if type != "string" or not old or random.random() < 0.6:
@@ -186,9 +184,9 @@ def generate_mutations(obj: Any, random: Random, rounds: int) -> list[list[Field
 
     A field of a struct that occurs several times is mutated in a random one of them.
     """
-    paths_by_field: dict[tuple[str, str], list[FieldPath]] = {}
-    for path, struct, key in _walk_schema_fields(obj):
-        paths_by_field.setdefault((struct, key), []).append(path)
+    paths_by_field = group_pairs(
+        ((struct, key), path) for path, struct, key in _walk_schema_fields(obj)
+    )
     found: dict[str, list[FieldEdit]] = {"": []}
     for (struct, key), paths in [*paths_by_field.items()] * rounds:
         path = random.choice(paths)

@@ -54,6 +54,7 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
+from wavetank.model.api.name_formats import dns_label_error
 from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
@@ -75,7 +76,6 @@ from wavetank.selftest.conformance.kubernetes.recording import (
     parse_admission_plugins,
 )
 
-_DNS_LABEL_PATTERN = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _RESPONSE_FIELD_PATTERN = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
 _REPEATED_TEXT_PATTERN = re.compile(r"<([^<>*\"]+)\*(\d+)>")
 _FIELD_ABBREVIATIONS = {
@@ -133,7 +133,7 @@ def read_cases(path: Path) -> dict[str, list[list[Any]]]:
         raise BadInput(f"{path}: expected a mapping from case names to lists of requests")
     cases = {}
     for name, steps in data.items():
-        if not _DNS_LABEL_PATTERN.fullmatch(str(name)) or not isinstance(steps, list):
+        if dns_label_error(str(name)) or not isinstance(steps, list):
             raise BadInput(
                 f"{path}: {short_repr(name)}: expected a valid namespace name as the key and a "
                 "list of requests as the value"

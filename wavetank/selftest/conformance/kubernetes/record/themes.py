@@ -10,11 +10,13 @@ import json
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from operator import itemgetter
 from pathlib import Path
 from random import Random
 from typing import Any
 from uuid import uuid4
 
+from wavetank.core.support.relations import group_by
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
@@ -38,10 +40,7 @@ REQUESTS_PER_SEQUENCE = 25
 
 
 def _group_by_kind(objects: list[Any]) -> list[list[Any]]:
-    found: dict[tuple[str, str], list[Any]] = {}
-    for obj in objects:
-        found.setdefault((obj["apiVersion"], obj["kind"]), []).append(obj)
-    return list(found.values())
+    return list(group_by(objects, itemgetter("apiVersion", "kind")).values())
 
 
 def _run_random_clients(
