@@ -175,13 +175,13 @@ def _run_pytest(
     class Failures:
         first = ""
 
-        def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        def pytest_runtest_logreport(
+            self, report: pytest.TestReport | pytest.CollectReport
+        ) -> None:
             if report.failed and not self.first:
                 self.first = report.nodeid
 
-        def pytest_collectreport(self, report: pytest.CollectReport) -> None:
-            if report.failed and not self.first:
-                self.first = report.nodeid
+        pytest_collectreport = pytest_runtest_logreport
 
     failures = Failures()
     try:

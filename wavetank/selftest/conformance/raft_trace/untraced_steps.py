@@ -16,7 +16,7 @@ from wavetank.model.raft.progress import Progress, ProgressState, become_probe
 from wavetank.model.raft.read import may_serve_reads
 from wavetank.model.raft.transfer import abort_transfer
 from wavetank.model.semantic_types import Index, MemberId
-from wavetank.selftest.conformance.raft_trace.event import TracingEvent
+from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,
     advance,
@@ -62,13 +62,18 @@ def states_after_advance(member: Member, here: StepContext) -> MemberStates:
 
 def states_as_pre_candidate(member: Member, here: StepContext) -> MemberStates:
     """Yield the node after its election timer has fired, which is not traced with PreVote."""
+    if member.node.config.pre_vote and here.event.role == "StatePreCandidate":
+        yield from _states_after_silent_timer(member, MessageType.HUP, here)
+
+
+def _states_after_silent_timer(
+    member: Member, kind: MessageType, here: StepContext
+) -> MemberStates:
+    """Yield the node after a timer's local message, if that changes it and writes no event."""
     node = member.node
-    if node.config.pre_vote and here.event.role == "StatePreCandidate":
-        after, events = deliver_message(
-            member, Message(MessageType.HUP, node.id, node.id), here.dialect
-        )
-        if not events and after.node is not node:
-            yield after
+    after, events = deliver_message(member, Message(kind, node.id, node.id), here.dialect)
+    if not events and after.node is not node:
+        yield after
 
 
 def events_of_step(here: StepContext) -> Iterator[TracingEvent]:
@@ -80,15 +85,16 @@ def events_of_step(here: StepContext) -> Iterator[TracingEvent]:
         yield event
 
 
+def _messages_of_step(here: StepContext, kind: MessageType) -> list[TraceMessage]:
+    """Return the messages of one type in :func:`events_of_step`."""
+    return [e.message for e in events_of_step(here) if e.message and e.message.type == kind.value]
+
+
 def states_with_message_size_limit(member: Member, here: StepContext) -> MemberStates:
     """Yield the node with a message size limit. The trace shows entry counts, not sizes."""
     if member.node.role is Role.FOLLOWER:
         return
-    counts = set()
-    for event in events_of_step(here):
-        message = event.message
-        if message is not None and message.type == MessageType.APP.value and message.entries:
-            counts.add(message.entries)
+    counts = {each.entries for each in _messages_of_step(here, MessageType.APP) if each.entries}
     for count in sorted(counts):
         config = evolve(member.node.config, entries_max=count)
         yield with_node(member, evolve(member.node, config=config))
@@ -161,11 +167,7 @@ def states_after_compaction(member: Member, here: StepContext) -> MemberStates:
     The compaction index is not traced. Both the lowest required and the highest possible index are
     tried.
     """
-    snapshots = [
-        e.message.entries
-        for e in events_of_step(here)
-        if e.message is not None and e.message.type == MessageType.SNAP.value
-    ]
+    snapshots = [each.entries for each in _messages_of_step(here, MessageType.SNAP)]
     followers = [progress for _, progress in _follower_progress(member)]
     if snapshots:
         index = max(snapshots)
@@ -215,12 +217,8 @@ def states_during_transfer(member: Member) -> MemberStates:
 
 def states_after_quorum_check(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader after a quorum check that found the quorum active."""
-    node = member.node
-    if node.config.check_quorum:
-        check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        after, events = deliver_message(member, check, here.dialect)
-        if not events and after.node is not node:
-            yield after
+    if member.node.config.check_quorum:
+        yield from _states_after_silent_timer(member, MessageType.CHECK_QUORUM, here)
 
 
 def states_with_pending_reads(member: Member, here: StepContext) -> MemberStates:
@@ -231,11 +229,7 @@ def states_with_pending_reads(member: Member, here: StepContext) -> MemberStates
     node = member.node
     if here.event.name != "ReceiveAppendEntriesResponse" or may_serve_reads(node):
         return
-    targets = [
-        e.message.target
-        for e in events_of_step(here)
-        if e.message is not None and e.message.type == MessageType.HEARTBEAT.value
-    ]
+    targets = [each.target for each in _messages_of_step(here, MessageType.HEARTBEAT)]
     reads = 0 if not targets else targets.count(targets[0])
     for number in range(1, reads + 1):
         read = Message(MessageType.READ_INDEX, node.id, node.id, context=f"read {number}")
