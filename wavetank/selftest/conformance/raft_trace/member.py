@@ -15,10 +15,11 @@ from attrs import frozen
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
 from wavetank.model.raft.configure import apply_conf_change
+from wavetank.model.raft.group.disk import save_ready, snapshot_and_compact
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, PersistentState, Unstable
-from wavetank.model.raft.ready import HardState, RawNode, Ready, hard_state, take_ready
+from wavetank.model.raft.ready import HardState, RawNode, hard_state, take_ready
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
@@ -142,23 +143,11 @@ def take_next_ready(member: Member) -> tuple[Member, tuple[TracingEvent, ...], t
         raw=raw,
         out=True,
         ready=member.ready + 1,
-        writing=_write_ready(member.disk, ready),
+        writing=save_ready(member.disk, ready),
         to_apply=to_apply + changes,
         history=history,
     )
     return taken, (node_event("Ready", raw.node),), ready.messages
-
-
-def _write_ready(disk: PersistentState, ready: Ready) -> PersistentState:
-    """Return the durable state after a Ready is written."""
-    snapshot, log = disk.snapshot, disk.log
-    if ready.snapshot is not None:
-        snapshot = ready.snapshot
-        log = Log((), snapshot.index, snapshot.term)
-    if ready.entries:
-        log = log.overwritten(ready.entries)
-    hard = ready.hard_state or HardState(disk.term, disk.vote, disk.commit)
-    return PersistentState(hard.term, hard.vote, hard.commit, log, snapshot)
 
 
 def persist_ready(member: Member) -> Member:
@@ -258,4 +247,4 @@ def compact_log(member: Member, index: Index, upto: Index) -> Member | None:
 def _compact_disk(disk: PersistentState, snapshot: Snapshot, upto: Index) -> PersistentState:
     if disk.log.term_at(snapshot.index) != snapshot.term:
         return disk  # the disk has not reached the snapshot yet
-    return attrs_evolve(disk, log=disk.log.compact(upto), snapshot=snapshot)
+    return snapshot_and_compact(disk, snapshot, upto)
