@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby, takewhile
-from typing import Any
 
 from attrs import evolve, frozen
 
@@ -104,16 +103,11 @@ class EventRanker:
         evidence = current_evidence(trace, timeline)
         return cls(timeline, evidence, find_divergence(trace, timeline), trace.objects_read)
 
-    def _control_planes_at(self, first: int, last: int) -> tuple[Any, Any]:
-        cluster, steps = self.timeline.scene.cluster, self.timeline.steps
-        assert cluster is not None
-        return cluster(steps[first].state), cluster(steps[last].state)
-
     def _narrow_objects_read(self, read: set[str]) -> set[str]:
         """Of many objects read, keep those in the evidence, or else those that have changed."""
         if len(read) <= _MAX_READ_OBJECTS:
             return read
-        first, last = self._control_planes_at(0, -1)
+        first, last = self.timeline.control_plane(0), self.timeline.control_plane(-1)
         changes = last.store.keys.changes_from(first.store.keys)
         changed = {object_name((new or old).value) for _, old, new in changes}
         changed |= {
@@ -125,14 +119,14 @@ class EventRanker:
         """Return what a step did to the related objects and the nodes, for a user's invariant."""
         if not self.is_users_check or not number:
             return []
-        planes = self._control_planes_at(number - 1, number)
-        return list(describe_object_changes(*planes, self.objects, self.related))
+        before, after = self.timeline.control_plane(number - 1), self.timeline.control_plane(number)
+        return list(describe_object_changes(before, after, self.objects, self.related))
 
     def states_read(self, number: int) -> list[tuple[str, str]]:
         """Return the name and state after a step of each emphasised object that was read."""
         if not (self.is_users_check and self.read):
             return []
-        plane = self._control_planes_at(number, number)[0]
+        plane = self.timeline.control_plane(number)
         found = {object_name(kv.value): kv.value for kv in plane.store.keys.values()}
         return [
             (brief_name(found[name]), describe_object(plane, found[name]) or "exists")

@@ -25,9 +25,8 @@ def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
     steps becomes one line with their number and the time that passes.
     """
     timeline = focus.timeline
-    steps, cluster = timeline.steps, timeline.scene.cluster
-    assert cluster is not None
-    clocks = [cluster(step.state).clock for step in steps]
+    steps = timeline.steps
+    clocks = [timeline.control_plane(number).clock for number in range(len(steps))]
     step_numbers = [n for n in range(1, len(steps)) if steps[n].phase == "trace"]
     width, folded = len(str(len(step_numbers))), 0
     indent = " " * (width + 4)
@@ -84,9 +83,8 @@ def _step_detail_lines(focus: EventRanker, number: int) -> list[str] | None:
 
 def _is_routine_with_real_components(focus: EventRanker, number: int) -> bool:
     """Return whether a step of a run with real components neither writes nor is rejected."""
-    cluster, step = focus.timeline.scene.cluster, focus.timeline.steps[number]
-    assert cluster is not None
-    before, after = cluster(focus.timeline.steps[number - 1].state), cluster(step.state)
+    timeline, step = focus.timeline, focus.timeline.steps[number]
+    before, after = timeline.control_plane(number - 1), timeline.control_plane(number)
     is_api_traffic = isinstance(
         step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp
     )

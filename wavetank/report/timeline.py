@@ -171,16 +171,19 @@ class Timeline:
         lane = self.lane(identity)
         return lane.heading or lane.title
 
+    def control_plane(self, number: int) -> Any:
+        """Return the control plane after a step. The model must be a cluster."""
+        assert self.scene.cluster is not None
+        return self.scene.cluster(self.steps[number].state)
+
     def stored_changes(self, number: int) -> Iterator[tuple[Any, Any]]:
         """Yield the old and new version of each object that a cluster's step changed in etcd.
 
         An absent version is None. The initial state counts as creating all its objects.
         """
-        cluster = self.scene.cluster
-        assert cluster is not None
-        keys = cluster(self.steps[number].state).store.keys
+        keys = self.control_plane(number).store.keys
         if number:
-            for _, old, new in keys.changes_from(cluster(self.steps[number - 1].state).store.keys):
+            for _, old, new in keys.changes_from(self.control_plane(number - 1).store.keys):
                 yield old and old.value, new and new.value
         else:
             yield from ((None, each.value) for each in keys.values())

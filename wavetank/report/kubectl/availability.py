@@ -62,11 +62,8 @@ class AvailabilityTracker:
         self._keys = keys
         self._levels: dict[int, dict[str, str]] = {-1: {}}
 
-    def _plane(self, number: int) -> ControlPlane:
-        return control_plane_of(self._timeline.steps[number].state)
-
     def _service_keys(self, number: int) -> list[str]:
-        return [key_of(each) for each in self._plane(number).objects(Service)]
+        return [key_of(each) for each in self._timeline.control_plane(number).objects(Service)]
 
     def _keys_with_changed_endpoints(self) -> set[str]:
         return {
@@ -86,11 +83,14 @@ class AvailabilityTracker:
                 self.changes(earlier)
         levels = self._levels[number] = dict(self._levels[number - 1])
         inner = self._timeline.steps[number].transitions[:-1] if self._claimed else ()
-        planes = [*(control_plane_of(each.state) for each in inner), self._plane(number)]
+        planes = [
+            *(control_plane_of(each.state) for each in inner),
+            self._timeline.control_plane(number),
+        ]
         found: dict[str, list[list[Any]]] = {}
         needs = self._timeline.needs
         for key in self._keys or sorted({*levels, *self._service_keys(number)}):
-            before = self._plane(max(number - 1, 0))
+            before = self._timeline.control_plane(max(number - 1, 0))
             for plane in planes:
                 was = levels.get(key, ABSENT if number else "")
                 if (level := service_availability(plane, key, needs)) != was:
