@@ -7,6 +7,7 @@ A step holds only the parts of the state that it changed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import groupby
 from typing import Any
 
@@ -26,6 +27,7 @@ from wavetank.core.variants.restrictions import OPERATION_NAMES
 from wavetank.invariants.plurals import format_count
 from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
 from wavetank.report.relevance import EvidenceMatcher, order_lanes
+from wavetank.report.row_table import RowTable
 from wavetank.report.settings import describe_config, summarize_config
 from wavetank.report.step_text import describe_recovery_phase
 from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
@@ -196,23 +198,10 @@ def _find_drift(trace: Trace, states: Sequence[Any]) -> int | None:
     return first_where(lambda step: detector.differs(step, states[step]), -1, len(states) - 1)
 
 
-class _CardLineTable:
-    """A table of distinct card lines, each referenced by its index."""
-
-    def __init__(self, relevance: EvidenceMatcher) -> None:
-        self._relevance = relevance
-        self._numbers: dict[Fact, int] = {}
-        self.rows: list[list[Any]] = []
-
-    def number(self, fact: Fact) -> int:
-        """Return the fact's index, adding the fact if it is new."""
-        number = self._numbers.get(fact)
-        if number is None:
-            number = self._numbers[fact] = len(self.rows)
-            entries = None if fact.entries is None else list(fact.entries)
-            text, named = self._relevance.text_of(fact), self._relevance.of_fact(fact)
-            self.rows.append([fact.label, text, entries, int(named), fact.brief])
-        return number
+def _encode_fact(relevance: EvidenceMatcher, fact: Fact) -> list[Any]:
+    entries = None if fact.entries is None else list(fact.entries)
+    text, named = relevance.text_of(fact), relevance.of_fact(fact)
+    return [fact.label, text, entries, int(named), fact.brief]
 
 
 class StepEncoder:
@@ -220,9 +209,8 @@ class StepEncoder:
 
     def __init__(self, focus: EventRanker) -> None:
         self._focus, self._timeline = focus, focus.timeline
-        self._facts = _CardLineTable(focus.relevance)
-        self._events: dict[tuple[Any, ...], int] = {}
-        self._event_rows: list[dict[str, Any]] = []
+        self._facts: RowTable[Fact] = RowTable(partial(_encode_fact, focus.relevance))
+        self._events = RowTable(self._encode_event)
         self._flows: dict[str, int] = {}
         self._flow_count = 0
         self._views: dict[str, tuple[Any, dict[str, Any]]] = {}
@@ -234,13 +222,12 @@ class StepEncoder:
 
     def encode_from(self, first: int) -> dict[str, Any]:
         """Return the steps from ``first`` on, the lanes, and the table rows that are new."""
-        facts, events = len(self._facts.rows), len(self._event_rows)
         steps = [self._encode_step(number) for number in range(first, len(self._timeline.steps))]
         return {
             "first": first,
             "steps": steps,
-            "facts": self._facts.rows[facts:],
-            "events": self._event_rows[events:],
+            "facts": self._facts.take_new_rows(),
+            "events": self._events.take_new_rows(),
             "lanes": self._encode_lanes(),
             **(self._kubectl.encode_tables() if self._kubectl else {}),
         }
@@ -316,32 +303,26 @@ class StepEncoder:
 
     def _event_index(self, event: Event) -> int:
         """Return the event's index, adding it if it is new."""
-        flows = self._flow_numbers(event)
-        number = self._events.get((event, flows))
-        if number is None:
-            row: dict[str, Any] = {"text": event.message, "detail": event.detail}
-            if isinstance(event, Arrow):
-                ends = {"from": event.source, "to": event.target}
-                row |= {
-                    **ends,
-                    "kind": event.traffic.value,
-                    "reply": event.reply,
-                    "sent": event.sent,
-                }
-                row |= {"fate": event.fate.name.lower(), "tag": DELIVERY_STATUS_TEXT[event.fate]}
-            else:
-                ends = {"from": event.lane}
-                row |= {**ends, "warning": event.warning}
-            for lane in filter(None, ends.values()):
-                self._timeline.lane(lane)
-            row |= {
-                "named": self._focus.names(event),
-                "flows": list(flows),
-                "about": list(event.about[:1]),
-            }
-            number = self._events[event, flows] = len(self._event_rows)
-            self._event_rows.append({name: value for name, value in row.items() if value})
-        return number
+        return self._events.index((event, self._flow_numbers(event)))
+
+    def _encode_event(self, event_in_flows: tuple[Event, tuple[int, ...]]) -> dict[str, Any]:
+        event, flows = event_in_flows
+        row: dict[str, Any] = {"text": event.message, "detail": event.detail}
+        if isinstance(event, Arrow):
+            ends = {"from": event.source, "to": event.target}
+            row |= {**ends, "kind": event.traffic.value, "reply": event.reply, "sent": event.sent}
+            row |= {"fate": event.fate.name.lower(), "tag": DELIVERY_STATUS_TEXT[event.fate]}
+        else:
+            ends = {"from": event.lane}
+            row |= {**ends, "warning": event.warning}
+        for lane in filter(None, ends.values()):
+            self._timeline.lane(lane)
+        row |= {
+            "named": self._focus.names(event),
+            "flows": list(flows),
+            "about": list(event.about[:1]),
+        }
+        return {name: value for name, value in row.items() if value}
 
     def _flow_numbers(self, event: Event) -> tuple[int, ...]:
         """Number an event's flows. Flow IDs recur, so each new request gets a new number."""
@@ -363,7 +344,7 @@ class StepEncoder:
         changed: dict[str, Any] = {}
         for card in after:
             if old.pop(card.lane.identity, None) != card:
-                facts = [self._facts.number(fact) for fact in card.facts]
+                facts = [self._facts.index(fact) for fact in card.facts]
                 changed[card.lane.identity] = [card.standing.value, facts]
         return changed | dict.fromkeys(old)
 

@@ -18,6 +18,7 @@ from wavetank.report.kubectl.involved import InvolvedObjects
 from wavetank.report.kubectl.tables import event_namespace, format_event_object, pod_row
 from wavetank.report.kubectl.trace_tables import events_of_step
 from wavetank.report.model_views.objects import object_name
+from wavetank.report.row_table import RowTable
 
 
 class KubectlStepEncoder:
@@ -26,23 +27,24 @@ class KubectlStepEncoder:
     def __init__(self, focus: EventRanker) -> None:
         self._timeline, self._involved = focus.timeline, InvolvedObjects(focus)
         self._availability = AvailabilityTracker(focus.timeline, self._involved.services)
-        self._numbers: dict[EventRecord, int] = {}
-        self._new_rows: list[list[Any]] = []
+        self._events = RowTable(self._encode_event)
 
     def encode_step(self, number: int) -> dict[str, Any]:
         """Return the parts that a step changed."""
         events = last_seen(events_of_step(self._timeline, number))
         parts = {
             "pods": self._changed_pods(number),
-            "reported": [[self._event_number(each.record), each.at] for each in events],
+            "reported": [[self._events.index(each.record), each.at] for each in events],
             "services": self._availability.changes(number),
         }
         return {name: part for name, part in parts.items() if part}
 
     def encode_tables(self) -> dict[str, Any]:
         """Return the Events that are new since the last call, and the Services of the claim."""
-        rows, self._new_rows = self._new_rows, []
-        return {"eventRows": rows, "claimedServices": self._involved.services}
+        return {
+            "eventRows": self._events.take_new_rows(),
+            "claimedServices": self._involved.services,
+        }
 
     def _changed_pods(self, number: int) -> dict[str, list[Any] | None]:
         rows: dict[str, list[Any] | None] = {}
@@ -56,11 +58,8 @@ class KubectlStepEncoder:
                 rows[key_of(pod)] = [int(self._involved.has(object_name(pod))), *row]
         return rows
 
-    def _event_number(self, record: EventRecord) -> int:
-        if record not in self._numbers:
-            self._numbers[record] = len(self._numbers)
-            name, namespace = format_event_object(record.subject), event_namespace(record.subject)
-            name += "" if namespace == "default" else f" in {namespace}"
-            involved = int(self._involved.has_event(record))
-            self._new_rows.append([involved, record.type, record.reason, name, record.message])
-        return self._numbers[record]
+    def _encode_event(self, record: EventRecord) -> list[Any]:
+        name, namespace = format_event_object(record.subject), event_namespace(record.subject)
+        name += "" if namespace == "default" else f" in {namespace}"
+        involved = int(self._involved.has_event(record))
+        return [involved, record.type, record.reason, name, record.message]
