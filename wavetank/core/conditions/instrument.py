@@ -133,7 +133,7 @@ class _ProbeInserter:
 
     def _transform_definition(
         self, node: Any, name: str, in_function: bool, returns_bool: bool = False
-    ) -> Any:
+    ) -> None:
         """Transform a definition, and add an entry probe to a function that has goals."""
         self.children(node, skip="body")
         outer = self._scope, self._in_function, self._returns_bool
@@ -151,18 +151,18 @@ class _ProbeInserter:
             )
             node.body.insert(start, _copy_location(ast.Expr(probe), first))
         self._scope, self._in_function, self._returns_bool = outer
-        return node
 
     def _visit_functiondef(self, node: ast.FunctionDef) -> ast.AST:
-        return self._transform_definition(
-            node, node.name, True, getattr(node.returns, "id", "") == "bool"
-        )
+        self._transform_definition(node, node.name, True, getattr(node.returns, "id", "") == "bool")
+        return node
 
     def _visit_lambda(self, node: ast.Lambda) -> ast.AST:
-        return self._transform_definition(node, "<lambda>", True)
+        self._transform_definition(node, "<lambda>", True)
+        return node
 
     def _visit_classdef(self, node: ast.ClassDef) -> ast.AST:
-        return self._transform_definition(node, node.name, False)
+        self._transform_definition(node, node.name, False)
+        return node
 
     def _visit_joinedstr(self, node: ast.JoinedStr) -> ast.AST:
         outer, self._in_f_string = self._in_f_string, True

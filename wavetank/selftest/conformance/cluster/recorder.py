@@ -17,7 +17,6 @@ from wavetank.selftest.conformance.cluster import replay
 from wavetank.selftest.conformance.cluster.proxy import FaultInjectingProxy, run_proxy
 from wavetank.selftest.conformance.cluster.replay import CONTROLLER_MANAGER_FLAGS
 from wavetank.selftest.conformance.cluster.scenario_client import (
-    JSON_CONTENT_TYPE,
     RequestSender,
     ScenarioClient,
 )
@@ -29,7 +28,10 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
     require_programs,
     run_api_server,
 )
-from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import (
+    JSON_CONTENT_TYPE,
+    SequenceRecorder,
+)
 from wavetank.selftest.conformance.recorder import (
     TimedCoroutine,
     control_plane_process,
