@@ -8,8 +8,7 @@ The result affects only what is emphasised and what is collapsed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import takewhile
-from typing import Any
+from itertools import groupby, takewhile
 
 from attrs import evolve, frozen
 
@@ -84,7 +83,7 @@ class EventRanker:
             last.violated and last.small and last.phase == "trace" and not timeline.is_own_check
         )
         self._violation_events = last.small[-1].events if is_safety else ()
-        owners = self._collect_owners() if evidence else {}
+        owners = self._collect_owners() if evidence and timeline.scene.cluster else {}
         self.objects = {name for name in owners if self._names(name)}
         if self.is_users_check and read:
             self.objects = self._narrow_objects_read(set(read))
@@ -104,16 +103,11 @@ class EventRanker:
         evidence = current_evidence(trace, timeline)
         return cls(timeline, evidence, find_divergence(trace, timeline), trace.objects_read)
 
-    def _control_planes_at(self, first: int, last: int) -> tuple[Any, Any]:
-        cluster, steps = self.timeline.scene.cluster, self.timeline.steps
-        assert cluster is not None
-        return cluster(steps[first].state), cluster(steps[last].state)
-
     def _narrow_objects_read(self, read: set[str]) -> set[str]:
         """Of many objects read, keep those in the evidence, or else those that have changed."""
         if len(read) <= _MAX_READ_OBJECTS:
             return read
-        first, last = self._control_planes_at(0, -1)
+        first, last = self.timeline.control_plane(0), self.timeline.control_plane(-1)
         changes = last.store.keys.changes_from(first.store.keys)
         changed = {object_name((new or old).value) for _, old, new in changes}
         changed |= {
@@ -125,14 +119,14 @@ class EventRanker:
         """Return what a step did to the related objects and the nodes, for a user's invariant."""
         if not self.is_users_check or not number:
             return []
-        planes = self._control_planes_at(number - 1, number)
-        return list(describe_object_changes(*planes, self.objects, self.related))
+        before, after = self.timeline.control_plane(number - 1), self.timeline.control_plane(number)
+        return list(describe_object_changes(before, after, self.objects, self.related))
 
     def states_read(self, number: int) -> list[tuple[str, str]]:
         """Return the name and state after a step of each emphasised object that was read."""
         if not (self.is_users_check and self.read):
             return []
-        plane = self._control_planes_at(number, number)[0]
+        plane = self.timeline.control_plane(number)
         found = {object_name(kv.value): kv.value for kv in plane.store.keys.values()}
         return [
             (brief_name(found[name]), describe_object(plane, found[name]) or "exists")
@@ -143,24 +137,12 @@ class EventRanker:
     def _collect_owners(self) -> dict[str, set[str]]:
         """Return the owners of every object that ever existed."""
         owners: dict[str, set[str]] = {}
-        cluster = self.timeline.scene.cluster
-        if cluster is None:
-            return owners
-        previous_keys: Any = None
-        for step in self.timeline.steps:
-            keys = cluster(step.state).store.keys
-            stored = (
-                keys.values()
-                if previous_keys is None
-                else (each[2] for each in keys.changes_from(previous_keys))
+        for obj in self.timeline.written_objects():
+            meta = obj.metadata
+            prefix = f"{meta.namespace}/" if meta.namespace else ""
+            owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
+                f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
             )
-            for obj in (kv.value for kv in stored if kv is not None):
-                meta = obj.metadata
-                prefix = f"{meta.namespace}/" if meta.namespace else ""
-                owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
-                    f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
-                )
-            previous_keys = keys
         return owners
 
     def _names(self, name: str) -> bool:
@@ -317,35 +299,22 @@ def _with_owners_and_dependents(named: set[str], owners: dict[str, set[str]]) ->
 
 def _merge_watch_events(highlights: Sequence[ScoredEvent]) -> Iterator[ScoredEvent]:
     """Merge consecutive watch events on one link that have the same fate."""
-    run: list[ScoredEvent] = []
-    for each in (*highlights, None):
-        if run and (
-            each is None
-            or _watch_link_key(each.event) is None
-            or _watch_link_key(each.event) != _watch_link_key(run[0].event)
-        ):
-            texts = list(
-                dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score))
-            )
-            more = (
-                [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
-                if len(texts) > _MAX_MERGED_EVENTS
-                else []
-            )
-            object_names = tuple(dict.fromkeys(name for h in run for name in h.event.about))
-            event = evolve(
-                run[0].event,
-                message=", ".join(texts[:_MAX_MERGED_EVENTS] + more),
-                about=object_names,
-            )
-            yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
-            run = []
-        if each is not None:
-            run.append(each)
+    for _, group in groupby(highlights, _watch_link_key):
+        run = list(group)
+        texts = list(dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score)))
+        if len(texts) > _MAX_MERGED_EVENTS:
+            texts[_MAX_MERGED_EVENTS:] = [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
+        event = evolve(
+            run[0].event,
+            message=", ".join(texts),
+            about=tuple(dict.fromkeys(name for h in run for name in h.event.about)),
+        )
+        yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
 
 
-def _watch_link_key(event: Event) -> tuple[str, str, Fate] | None:
-    is_watch = isinstance(event, Arrow) and event.traffic is MessageKind.WATCH
-    return (
-        (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None
-    )
+def _watch_link_key(scored: ScoredEvent) -> object:
+    """Return the link and fate of a watch event, or else a value that equals no other."""
+    event = scored.event
+    if isinstance(event, Arrow) and event.traffic is MessageKind.WATCH:
+        return event.source, event.target, event.fate
+    return object()

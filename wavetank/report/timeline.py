@@ -147,7 +147,7 @@ class Timeline:
 
     def _mark_calls(self, trace: Trace) -> None:
         calls = trace.machine.calls if trace.machine else ()
-        self.is_own_check = trace.machine is not None and trace.machine.is_own_check
+        self.is_own_check = trace.is_own_check
         self.ends_in_teardown = self.is_own_check and bool(trace.machine and trace.machine.ends)
         for position, step in enumerate(self.steps[1 : len(trace.actions) + 1]):
             begun = tuple(line.strip() for line in format_rule_calls(trace, position))
@@ -170,6 +170,28 @@ class Timeline:
         """Return the name of a lane in diagrams."""
         lane = self.lane(identity)
         return lane.heading or lane.title
+
+    def control_plane(self, number: int) -> Any:
+        """Return the control plane after a step. The model must be a cluster."""
+        assert self.scene.cluster is not None
+        return self.scene.cluster(self.steps[number].state)
+
+    def stored_changes(self, number: int) -> Iterator[tuple[Any, Any]]:
+        """Yield the old and new version of each object that a cluster's step changed in etcd.
+
+        An absent version is None. The initial state counts as creating all its objects.
+        """
+        keys = self.control_plane(number).store.keys
+        if number:
+            for _, old, new in keys.changes_from(self.control_plane(number - 1).store.keys):
+                yield old and old.value, new and new.value
+        else:
+            yield from ((None, each.value) for each in keys.values())
+
+    def written_objects(self, first: int = 0) -> Iterator[Any]:
+        """Yield each version of an object that a cluster stores, from step ``first`` on."""
+        for number in range(first, len(self.steps)):
+            yield from (new for _, new in self.stored_changes(number) if new is not None)
 
     def end_with(self, findings: tuple[Finding, ...]) -> None:
         """Record the violations, if any, at the last step."""
