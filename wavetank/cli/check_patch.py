@@ -8,7 +8,7 @@ from pathlib import Path
 
 from wavetank.checks.patch import RENDERED, CheckPatch, plan_patch
 from wavetank.checks.runner import CheckResult
-from wavetank.cli.terminal import is_verbose, print_diff, print_line, wrap_line
+from wavetank.cli.terminal import is_verbose, print_diff, print_line, print_lines, wrap_line
 from wavetank.core.support.deadlines import time_limit
 from wavetank.engine.fixes.obstacles import describe_left_over
 from wavetank.engine.fixes.question_trials import NO_SERVICE_FARES_WORSE
@@ -45,8 +45,7 @@ def print_patch(checked: CheckResult, folder: Path | None, width: int, tries_not
     print_line()
     for line in (*_describe(plan, patch, width), *filter(None, [problem])):
         print_line(wrap_line(line, width))
-    for line in Patch({}, patch.objects).lines() if is_verbose() else ():
-        print_line(line)
+    print_lines(Patch({}, patch.objects).lines() if is_verbose() else ())
     option = f" -d {shlex.quote(str(where))}" * (where != Path.cwd().resolve())
     if is_saved := bool(diff and path and not problem):
         print_line(f"saved {path}")

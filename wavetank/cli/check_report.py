@@ -27,7 +27,7 @@ from wavetank.checks.scope import (
     pass_verdict_caveats,
 )
 from wavetank.cli.options import format_skipped
-from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
+from wavetank.cli.terminal import is_verbose, print_line, print_lines, print_result, wrap_line
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
@@ -99,8 +99,7 @@ def print_report(
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
     if checked.table.rows:
-        for line in ("", *format_table(checked.table, REPORT_WIDTH, is_verbose())):
-            print_line(line)
+        print_lines(("", *format_table(checked.table, REPORT_WIDTH, is_verbose())))
     for line in (
         *checked.table.describe_scope(),
         *_format_unread(checked),
@@ -125,8 +124,7 @@ def _print_notes(checked: CheckResult, saved: SavedTraces) -> None:
             lines = _format_findings(note.findings, object_index(checked.manifests), saved)
             _print_block(f"note: {note.headline} [{note.ids}]", lines)
         else:
-            for line in format_note(note, checked.manifests, REPORT_WIDTH):
-                print_line(line)
+            print_lines(format_note(note, checked.manifests, REPORT_WIDTH))
 
 
 def _format_heading(finding: ManifestFinding) -> str:

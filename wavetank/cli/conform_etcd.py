@@ -11,7 +11,7 @@ import attrs
 
 from wavetank.cli.conform_report import add_suite_parser, require_positive, run_suite
 from wavetank.cli.options import add_renamed_option
-from wavetank.cli.terminal import print_detail, print_line, print_result, status_line
+from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.json_lines import recording_writer
@@ -154,21 +154,16 @@ def _result_to_json(
 def _print_result(
     outcome: DifferentialTestResult, version: str, seed: int, known: list[str]
 ) -> None:
-    for what in known:
-        print_line(f"known difference in this etcd release: {what}")
+    print_lines(known, prefix="known difference in this etcd release: ")
     for tour in outcome.tours:
         print_detail(f"scripted test matches: {tour}")
     if outcome.found is not None:
         print_line("the model differs; the shortest sequence, on an empty store at revision 1:")
         for number, step in enumerate(outcome.found.steps, 1):
             print_line(f"  {number}. {step.sentence()}")
-        print_line(f"at: {outcome.found.difference.request.sentence()}")
-        for side, words in _describe_both_responses(outcome.found.difference):
-            print_line(f"  {side}: {words}")
+        _print_difference("at", outcome.found.difference)
     for each in outcome.once:
-        print_line(f"differed once, but not on a retry: {each.difference.request.sentence()}")
-        for side, words in _describe_both_responses(each.difference):
-            print_line(f"  {side}: {words}")
+        _print_difference("differed once, but not on a retry", each.difference)
     asked, seconds = outcome.asked.total(), outcome.seconds
     end = "1 difference" if outcome.found else "no difference"
     if outcome.once:
@@ -178,6 +173,12 @@ def _print_result(
     )
     took = f"{seconds:.0f} s ({asked / seconds:,.0f} requests/s)"
     print_result(f"{asked:,} requests to etcd {version}: {end}, {took}, seed {seed}")
+
+
+def _print_difference(heading: str, found: ResponseDifference) -> None:
+    print_line(f"{heading}: {found.request.sentence()}")
+    for side, words in _describe_both_responses(found):
+        print_line(f"  {side}: {words}")
 
 
 def _describe_both_responses(found: ResponseDifference) -> list[tuple[str, str]]:

@@ -21,8 +21,7 @@ def print_counterexample(
     """Print a heading, ``notes``, the steps and, if the trace was saved, how to replay it."""
     steps = format_count(len(trace.actions), "step")
     print_line(f"Counterexample for {trace.invariant} in {steps}:", style="bold")
-    for note in notes:
-        print_line(f"  {note}")
+    print_lines(notes, prefix="  ")
     _print_steps(trace, path, with_loop=with_loop)
 
 

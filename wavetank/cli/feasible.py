@@ -15,7 +15,7 @@ from rich.table import Table
 
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_format_option, add_namespace_option, add_timeout_option
-from wavetank.cli.terminal import print_line, print_result, print_table, status_line
+from wavetank.cli.terminal import print_line, print_lines, print_result, print_table, status_line
 from wavetank.core.support.deadlines import timer
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.safe_text import escape_output
@@ -171,8 +171,7 @@ def _alarm_timeout(seconds: float | None) -> Iterator[None]:
 
 def _print_placement(placement: PlacementReport, question: Question) -> None:
     answer, outcome, problem = placement.answer, placement.outcome, placement.problem
-    for line in placement.manifests.passed_over:
-        print_line(f"skipped: {line}")
+    print_lines(placement.manifests.passed_over, prefix="skipped: ")
     if isinstance(answer, Undecided):
         print_line(answer.why)
     elif isinstance(answer, Infeasible):
@@ -183,14 +182,12 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
         _print_truncated_list([_format_step(step) for step in answer.steps], "steps")
     elif answer.steps:
         _print_pods_by_node(answer.steps)
-    for line in placement.assumed:
-        print_line(f"assumed: {line}")
+    print_lines(placement.assumed, prefix="assumed: ")
     if placement.unseen:
         print_line(
             f"pods of these unsupported kinds were not placed: {', '.join(placement.unseen)}"
         )
-    for rule in placement.unasked:
-        print_line(f"not evaluated: {rule}")
+    print_lines(placement.unasked, prefix="not evaluated: ")
     running = sum(len(room.running) for room in problem.nodes)
     cases = format_count(outcome.cases, "case" if question.lose else "state")
     size = format_count(len(problem.nodes), "node")
@@ -230,8 +227,7 @@ def _print_truncated_list(lines: Sequence[str], what: str) -> None:
             f"... {len(lines) - 12:,} more {what} (see --format json)",
             *lines[-4:],
         ]
-    for line in lines:
-        print_line(f"  - {line}")
+    print_lines(lines, prefix="  - ")
 
 
 def _format_step(step: PlacementStep) -> str:

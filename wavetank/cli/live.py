@@ -193,8 +193,7 @@ def _print_findings(result: LiveResult) -> None:
             print_detail(f"  held      {promise.name}")
             continue
         print_line(f"  VIOLATED  {promise.name}")
-        for sentence in promise.broken:
-            print_line(f"            {sentence}")
+        print_lines(promise.broken, prefix="            ")
     print_lines([*(f"  undecided: {what}" for what in result.undecided), *result.explanation])
     if result.interrupted:
         print_line("interrupted: the result covers only the requests until then")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from attrs import asdict
 
-from wavetank.cli.terminal import print_line, print_result, status_line
+from wavetank.cli.terminal import print_line, print_lines, print_result, status_line
 from wavetank.programs.etcd.server import etcd_binary_version
 from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.selftest.etcd_faults.torn_write import TornWriteRun, run_torn_write
@@ -51,9 +51,7 @@ def _print_run(run: TornWriteRun) -> None:
     if not run.derailed:
         elected = ", ".join(f"member {member} in term {term}" for term, member in run.elections)
         print_line(f"  elected during the partition: {elected or 'no leader'}")
-    for sentence in run.violations:
-        print_line(f"  VIOLATED  {sentence}")
-    for sentence in run.undecided:
-        print_line(f"  undecided: {sentence}")
+    print_lines(run.violations, prefix="  VIOLATED  ")
+    print_lines(run.undecided, prefix="  undecided: ")
     if not (run.missing or run.undecided):
         print_line("  every member returned every acknowledged key")

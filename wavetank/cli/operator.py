@@ -23,7 +23,14 @@ from wavetank.cli.operator_manifests import (
     print_missing_rbac_rules,
 )
 from wavetank.cli.options import budget_from_options, parse_fault_kinds, trace_folder_of, warn
-from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status_line
+from wavetank.cli.terminal import (
+    is_quiet,
+    is_verbose,
+    print_line,
+    print_lines,
+    print_result,
+    status_line,
+)
 from wavetank.core.extensions import (
     invariants_for,
     loaded_extensions,
@@ -268,15 +275,13 @@ def print_coverage_gaps(result: Any) -> None:
     from wavetank.programs.operators.request_text import format_names
 
     print_missing_rbac_rules(result.missing_rules)
-    for note in result.coverage.notes:
-        print_line(note)
+    print_lines(result.coverage.notes)
     if result.found:
         return
     coverage = result.coverage
     if result.unanswered and result.fault_free and result.fault_free.cluster.is_blocked:
         coverage = evolve(coverage, untested_fields=())  # they would bury the one cause
-    for line in coverage.lines() if result.fault_free else ():
-        print_line(line)
+    print_lines(coverage.lines() if result.fault_free else ())
     for doubt in result.doubts:
         print_line(doubt, style="bold")
     if result.never_found:
@@ -295,8 +300,7 @@ def print_coverage_gaps(result: Any) -> None:
 def _print_operator_output(lines: Sequence[str]) -> None:
     if lines and is_verbose():
         print_line("the operator printed:")
-        for line in lines:
-            print_line(f"    {line}")
+        print_lines(lines, prefix="    ")
 
 
 def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = False) -> None:
@@ -316,8 +320,7 @@ def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = Fa
         part = [lines[index] for index in group]
         if not is_shown and len(part) > 1:
             part = [f"{'...':>8}    {len(part)} lines omitted (--verbose shows them)"]
-        for line in part:
-            print_line(line)
+        print_lines(part)
 
 
 def _without_kopf_internal_writes(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
@@ -378,8 +381,7 @@ def _collapse_retry_loops(timeline: Sequence[tuple[float, str]]) -> list[tuple[f
 def print_violation(name: str, evidence: Sequence[str]) -> None:
     invariant = lookup_invariant(model_named("served"), name)
     print_line(f"{name} is violated: {invariant.doc}", style="bold red")
-    for sentence in evidence:
-        print_line(f"    {sentence}")
+    print_lines(evidence, prefix="    ")
     print_line(f"  level: {invariant.level_label}")
 
 

@@ -12,7 +12,7 @@ from attrs import evolve
 
 from wavetank.cli.acceptance import known_findings_of, write_accepted
 from wavetank.cli.operator_manifests import restart_for_missing_secrets
-from wavetank.cli.terminal import print_diff, print_line
+from wavetank.cli.terminal import print_diff, print_line, print_lines
 from wavetank.search.hunts.budget import Budget
 
 if TYPE_CHECKING:
@@ -107,8 +107,7 @@ class FindingReport:
         """Print the accepted findings, unused entries and each resource's verdict."""
         for each in result.accepted:
             print_line(f"accepted: {each.id}{f' ({each.reason})' if each.reason else ''}")
-        for name in self._unused(result):
-            print_line(f"accepted, but not seen in this hunt: {name}")
+        print_lines(self._unused(result), prefix="accepted, but not seen in this hunt: ")
         self._print_skeleton(self._skeleton(result))
         verdicts = self._verdicts(result)
         if len(verdicts) > 1:

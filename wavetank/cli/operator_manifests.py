@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
-from wavetank.cli.terminal import print_line
+from wavetank.cli.terminal import print_line, print_lines
 from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.config import KubeConfig
 
@@ -107,16 +107,14 @@ def load_cluster(
 
 def print_settings_from_manifests(options: argparse.Namespace, lines: Sequence[str]) -> None:
     """Print what the operator gets from its manifests."""
-    for line in lines if options.format != "json" else ():
-        print_line(f"  {line}")
+    print_lines(lines if options.format != "json" else (), prefix="  ")
 
 
 def print_missing_rbac_rules(missing: Collection[MissingRule]) -> None:
     """Print the rules that the operator's role lacks, as YAML."""
     from wavetank.programs.operators.permissions import describe_missing_rules
 
-    for line in describe_missing_rules(missing):
-        print_line(line)
+    print_lines(describe_missing_rules(missing))
 
 
 def missing_rbac_rules_to_json(missing: Collection[MissingRule]) -> list[dict[str, Any]]:

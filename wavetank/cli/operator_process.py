@@ -38,7 +38,7 @@ from wavetank.cli.options import (
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import logged_status_line, print_line, print_result
+from wavetank.cli.terminal import logged_status_line, print_line, print_lines, print_result
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
@@ -151,8 +151,7 @@ def _print_details(
         print_advice(found)
         print_ids(found.ids)
         for reason in found.outcome.ended[-1:]:
-            for line in reason.splitlines():
-                print_line(f"  {line}")
+            print_lines(reason.splitlines(), prefix="  ")
         print_line(f"  repeated in {hunt.repetitions_of(found)} runs")
         if path is not None:
             replay = replay_command(found.trace, path)
@@ -165,8 +164,9 @@ def _print_details(
             print_line(f"  retest after a fix: {retest}")
     print_coverage_gaps(result)
     _print_clock_mode(hunt)
-    for each in dict.fromkeys(hunt.unrepeated):
-        print_line(f"seen in one run, but in none of its repetitions: {each}")
+    print_lines(
+        dict.fromkeys(hunt.unrepeated), prefix="seen in one run, but in none of its repetitions: "
+    )
     if result.undecided:
         why = explain_missing_responses(result.unanswered) or (
             "the operator did not become idle in time; try a larger --patience"
@@ -187,8 +187,10 @@ def _print_clock_mode(hunt: ProcessHunt) -> None:
         f"the operator ran on real time, so timers over {hunt.patience:g} s were not reached: "
         f"{hunt.why_real_time}"
     )
-    for each in hunt.premature.values():
-        print_line(f"undecided, since a later retry could fix it (--patience 2m decides): {each}")
+    print_lines(
+        hunt.premature.values(),
+        prefix="undecided, since a later retry could fix it (--patience 2m decides): ",
+    )
 
 
 def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:

@@ -14,7 +14,7 @@ from wavetank.cli.options import (
     add_seed_option,
     add_timeout_option,
 )
-from wavetank.cli.terminal import print_detail, print_line, print_result, status_line
+from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
 from wavetank.core.support.errors import BadInput, truncate_name
@@ -108,9 +108,8 @@ def _print_proof_result(result: ProofResult) -> None:
     discharged = format_count(result.obligations, "valid obligation")
     print_line(f"{name}: {result.verdict} ({discharged}, {result.seconds:.1f} s)", style="bold")
     print_line(f"  claim: {proof.claim}")
-    for label, lines in (("assumes", proof.assumes), ("outside", proof.outside)):
-        for line in lines:
-            print_line(f"  {label}: {line}")
+    print_lines(proof.assumes, prefix="  assumes: ")
+    print_lines(proof.outside, prefix="  outside: ")
     print_detail(f"  actions: {', '.join(proof.actions)}")
     print_detail(f"  invariants: {', '.join((*proof.theorems, *proof.invariants))}")
     for bug in proof.bugs if result.verdict == "proved" else ():
@@ -121,8 +120,7 @@ def _print_proof_result(result: ProofResult) -> None:
         print_line(f"  {result.verdict}: {result.reason}")
     if result.counterexample:
         print_line("  counterexample to induction (the state need not be reachable):")
-    for line in result.counterexample:
-        print_line(f"    {line}")
+    print_lines(result.counterexample, prefix="    ")
 
 
 def _to_json(result: ProofResult) -> dict[str, Any]:

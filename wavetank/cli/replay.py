@@ -209,8 +209,7 @@ def _print_header(trace: Trace) -> None:
     if (defect := defect_of(trace)) is not None:
         label = "Known behavior" if isinstance(defect, Anomaly) else "Injected bug"
         print_line(f"{label} {defect.id} ({defect.name}): {title_with_confirmation(defect)}")
-    for line in format_configuration(trace):
-        print_line(line.strip())
+    print_lines(map(str.strip, format_configuration(trace)))
 
 
 def _print_key_steps(trace: Trace, outcome: ReplayResult) -> None:
@@ -244,8 +243,7 @@ def _print_violation(trace: Trace, outcome: ReplayResult) -> None:
         )
     else:
         print_line(f"when the trace was saved: {trace.invariant} {VERDICT_TEXT[trace.verdict]}")
-    for sentence in found[0].evidence if found else trace.evidence:
-        print_line(f"    {sentence}")
+    print_lines(found[0].evidence if found else trace.evidence, prefix="    ")
 
 
 def _print_steps(trace: Trace, *, pause: bool) -> None:
@@ -259,8 +257,7 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
                 )
                 print_lines(format_loop(moment) if trace.loop else ())
                 continue
-            for line in format_rule_calls(trace, moment.number - 1):
-                print_line(line.strip())
+            print_lines(map(str.strip, format_rule_calls(trace, moment.number - 1)))
             description = scene.describe_action(moment.before, moment.action)
             print_line(truncate_line(f"{moment.number:>3}. {description}"), style="bold")
             after = scene.cards(moment.transition.state)
@@ -270,8 +267,7 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
                 print_line(truncate_line(f"     > {observation}"))
             if pause and sys.stdin.isatty():
                 pause = wait_for_enter("Press Enter for the next step ")
-    for line in format_rule_calls(trace, len(trace.actions)):
-        print_line(line.strip())
+    print_lines(map(str.strip, format_rule_calls(trace, len(trace.actions))))
 
 
 def _rebase_trace(trace: Trace, path: Path) -> int:

@@ -127,10 +127,10 @@ def print_line(text: str = "", style: str | None = None) -> None:
         print_result(text, style)
 
 
-def print_lines(lines: Iterable[str]) -> None:
-    """Call :func:`print_line` with each line."""
+def print_lines(lines: Iterable[str], prefix: str = "") -> None:
+    """Call :func:`print_line` with each line, after ``prefix``."""
     for line in lines:
-        print_line(line)
+        print_line(prefix + line)
 
 
 def print_detail(text: str = "", style: str | None = None) -> None:
