@@ -49,6 +49,7 @@ from wavetank.cli.check_report import (
     print_report,
 )
 from wavetank.cli.check_settings import read_settings
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
     add_extension_option,
@@ -289,11 +290,11 @@ def run(options: argparse.Namespace) -> int:
             warn(_TEST_READS_ALL)
     if checked.invalid:
         return 2
-    if checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes):
-        return 1
-    if checked.result.interrupted:
-        return 130
-    return 3 if checked.is_undecided else 0
+    return exit_code(
+        violated=checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes),
+        interrupted=checked.result.interrupted,
+        undecided=checked.is_undecided,
+    )
 
 
 def _write_summary(path: Path | None, text: str) -> None:

@@ -46,5 +46,10 @@ def impact_search_to_json(harm: DeviationImpact) -> dict[str, Any]:
 def _print_steps(trace: Trace, path: Path | None, *, with_loop: bool = False) -> None:
     print_lines(format_counterexample(trace, with_loop=with_loop))
     if path is not None:
-        print_line(f"  saved: {path}")
-        print_line(f"  replay it: {replay_command(trace, path)}")
+        print_saved(trace, path)
+
+
+def print_saved(trace: Trace, path: Path) -> None:
+    """Print where a trace is saved, and how to replay it."""
+    print_line(f"  saved: {path}")
+    print_line(f"  replay it: {replay_command(trace, path)}")

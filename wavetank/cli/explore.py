@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,8 +13,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.cli.command_parser import add_command
-from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.explore_delays import parse_delay_bound, run_delay_bounded_search
+from wavetank.cli.explore_report import report_exploration
 from wavetank.cli.options import (
     add_extension_option,
     add_format_option,
@@ -32,15 +31,11 @@ from wavetank.cli.options import (
     reject_unsupported_options,
     restrictions_from_options,
     trace_folder_of,
-    warn_if_unsaved,
     warn_of_unused_extensions,
 )
 from wavetank.cli.terminal import (
     is_quiet,
     is_verbose,
-    print_line,
-    print_lines,
-    print_result,
     status_line,
 )
 from wavetank.core.defects.bank import defect_named, is_applicable_to
@@ -55,7 +50,6 @@ from wavetank.core.proofs.refinement import (
     summarize_refinement_coverage,
 )
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
@@ -241,11 +235,15 @@ def run(options: argparse.Namespace) -> int:
     except OSError as error:
         where = error.filename or means.spill or means.checkpoint or "memory (see --spill)"
         raise BadInput(f"{where}: cannot store the search state: {error.strerror}") from None
-    if defect is not None and explored.trace is None and options.format == "text":
-        print_line(
-            f"Injected bug {defect.id} was not found within these bounds. It needs: {defect.faults}"
-        )
-    return _report_search_result(explored, means, folder, as_json=options.format == "json")
+    trace, tally = explored.trace, pop_refinement_coverage()
+    if options.format == "json":
+        refinement = {"refinement": summarize_refinement_coverage(tally)} if tally else {}
+        report_exploration(trace, defect, folder, search_result_to_json(explored) | refinement)
+    else:
+        lines = format_search_result(explored, means, verbose=is_verbose())
+        lines[-1:-1] = () if trace else format_refinement_coverage(tally)
+        report_exploration(trace, defect, folder, lines)
+    return _exit_code(explored)
 
 
 def _build_search_problem(options: argparse.Namespace, defect: Defect | None) -> SearchProblem:
@@ -325,25 +323,8 @@ def _progress_reporter(question: SearchProblem) -> Iterator[ProgressCallback]:
         yield on_progress
 
 
-def _report_search_result(
-    explored: ExplorationResult, means: SearchOptions, folder: Path | None, *, as_json: bool
-) -> int:
+def _exit_code(explored: ExplorationResult) -> int:
     trace, searched = explored.trace, explored.searched
-    kept = save_traces([trace] if trace else [], folder)
-    tally = pop_refinement_coverage()
-    if as_json:
-        refinement = {"refinement": summarize_refinement_coverage(tally)} if tally else {}
-        saved = list(map(str, kept.saved))
-        print(
-            json.dumps({**search_result_to_json(explored), **refinement, "saved": saved}, indent=2)
-        )
-    else:
-        if trace is not None:
-            print_counterexample(trace, kept.paths[0], with_loop=True)
-        *lines, conclusion = format_search_result(explored, means, verbose=is_verbose())
-        print_lines([*lines, *(() if trace else format_refinement_coverage(tally))])
-        print_result(conclusion)
-    warn_if_unsaved(kept)
     if trace is not None:
         return 3 if trace.verdict == "not_reached" else 1
     if searched.stopped == "interrupted":

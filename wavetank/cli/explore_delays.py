@@ -3,25 +3,19 @@
 from __future__ import annotations
 
 import argparse
-import json
 
-from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.explore_report import report_exploration
 from wavetank.cli.options import (
     budget_from_options,
     reject_unsupported_options,
     trace_folder_of,
-    warn_if_unsaved,
 )
 from wavetank.cli.terminal import (
     is_verbose,
     logged_status_line,
-    print_line,
-    print_lines,
-    print_result,
 )
 from wavetank.core.defects.defect import Defect
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.core.traces.saving import save_traces
 from wavetank.report.delay_summary import (
     delay_result_to_json,
     format_delay_progress,
@@ -74,24 +68,12 @@ def run_delay_bounded_search(
             seconds=budget_from_options(options, None).seconds,
             on_progress=lambda now: show(f"{name}: {format_delay_progress(now)}"),
         )
-    trace = result.trace
-    kept = save_traces([trace] if trace else [], folder)
     if options.format == "json":
-        saved = list(map(str, kept.saved))
-        print(json.dumps({**delay_result_to_json(result), "saved": saved}, indent=2))
+        report_exploration(result.trace, defect, folder, delay_result_to_json(result))
     else:
-        if trace is not None:
-            notes = [f"Deviation: {each.sentence()}" for each in result.deviations]
-            print_counterexample(trace, kept.paths[0], notes, with_loop=True)
-        elif defect is not None:
-            print_line(
-                f"Injected bug {defect.id} was not found within these bounds. "
-                f"It needs: {defect.faults}"
-            )
-        *lines, conclusion = format_delay_result(result, verbose=is_verbose())
-        print_lines(lines)
-        print_result(conclusion)
-    warn_if_unsaved(kept)
+        lines = format_delay_result(result, verbose=is_verbose())
+        notes = (f"Deviation: {each.sentence()}" for each in result.deviations)
+        report_exploration(result.trace, defect, folder, lines, notes)
     if result.stopped == "interrupted":
         return 130
     return {"held": 0, "violated": 1, "undecided": 3}[result.verdict]

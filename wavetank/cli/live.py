@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.command_parser import add_command
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import (
     add_format_option,
     add_seed_option,
@@ -146,7 +147,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _report(result: LiveResult, saved: Path | None, options: argparse.Namespace) -> int:
     violated = sum(bool(promise.broken) for promise in result.promises)
-    code = 1 if violated else 130 if result.interrupted else 3 if result.undecided else 0
+    code = exit_code(violated=violated, interrupted=result.interrupted, undecided=result.undecided)
     if options.format == "json":
         print(json.dumps(_to_json(result, saved), indent=2))
     else:

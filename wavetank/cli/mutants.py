@@ -12,6 +12,7 @@ from attrs import asdict
 from rich.table import Table
 
 from wavetank.cli.command_parser import add_command
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import (
     add_format_option,
     add_renamed_option,
@@ -186,9 +187,11 @@ def run(options: argparse.Namespace) -> int:
             f"{detected} of {format_count(len(loadable), 'mutant')} detected, seed {options.seed}; "
             f"{len(tested) - len(loadable)} more could not be imported"
         )
-    if interrupted:
-        return 130
-    return 0 if detected >= REQUIRED_KILL_RATE * len(loadable) else 3
+    return exit_code(
+        violated=False,
+        interrupted=interrupted,
+        undecided=detected < REQUIRED_KILL_RATE * len(loadable),
+    )
 
 
 def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:

@@ -15,6 +15,7 @@ from typing import Any
 
 from attrs import asdict, evolve
 
+from wavetank.cli.counterexamples import print_saved
 from wavetank.cli.operator_findings import FindingReport, print_advice, print_ids
 from wavetank.cli.operator_manifests import (
     hunt_in_watched_namespace,
@@ -22,7 +23,13 @@ from wavetank.cli.operator_manifests import (
     missing_rbac_rules_to_json,
     print_missing_rbac_rules,
 )
-from wavetank.cli.options import budget_from_options, parse_fault_kinds, trace_folder_of, warn
+from wavetank.cli.options import (
+    budget_from_options,
+    parse_fault_kinds,
+    trace_folder_of,
+    warn,
+    warn_if_unsaved,
+)
 from wavetank.cli.terminal import (
     is_quiet,
     is_verbose,
@@ -48,7 +55,6 @@ from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.invariants.statements import facts_of
 from wavetank.model.api.meta import key_of
 from wavetank.report.terminal import replay_command
-from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts import DEFAULT_BUDGET
 
 MAX_TIMELINE_LINES = 24
@@ -109,9 +115,8 @@ def _hunt(runner: Any, options: argparse.Namespace) -> int:
     else:
         print_fault_free_run(result, options)
         _print_result(options.operator, result, kept, options.old_operator, report)
-    if kept.complaint:
-        warn(kept.complaint)
-    return _exit_code(result)
+    warn_if_unsaved(kept)
+    return report.exit_code(result)
 
 
 def _build_python_runner(operator: str, old: str | None) -> Any:
@@ -147,14 +152,6 @@ def selected_invariants(text: str | None) -> tuple[str, ...] | None:
     return tuple(names)
 
 
-def _exit_code(result: Any) -> int:
-    if result.has_failed:
-        return 1
-    if result.interrupted:
-        return 130
-    return 3 if result.is_open else 0
-
-
 def _print_result(
     operator: str, result: Any, kept: SaveResult, old: str | None, report: FindingReport
 ) -> None:
@@ -166,14 +163,10 @@ def _print_result(
 
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
         _print_operator_output(found.outcome.output)
-        print_timeline(found.outcome.cluster.story)
-        print_violation(found.trace.invariant, found.trace.evidence)
-        print_advice(found)
-        print_ids(found.ids)
+        print_finding(found)
         if path is not None:
+            print_saved(found.trace, path)
             command = replay_command(found.trace, path)
-            print_line(f"  saved: {path}")
-            print_line(f"  replay it: {command}")
             retest = with_old_operator_argument(with_mock_arguments(command), found.plan, old)
             print_line(f"  retest after a fix: {retest} --operator {operator}")
     if result.fault_free is not None:
@@ -197,11 +190,15 @@ def _print_result(
             style="bold",
         )
     report.print_summary(result)
-    print_result(
-        f"{VERDICT_BY_EXIT_CODE[_exit_code(result)]}: {result.summary} (operator {operator}; "
-        f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
-        f"{result.seconds:.1f} s)"
-    )
+    report.print_verdict(result, operator)
+
+
+def print_finding(found: Any) -> None:
+    """Print a counterexample's timeline, violation, advice and ids."""
+    print_timeline(found.outcome.cluster.story)
+    print_violation(found.trace.invariant, found.trace.evidence)
+    print_advice(found)
+    print_ids(found.ids)
 
 
 def explain_missing_responses(attempts: Sequence[str]) -> str:

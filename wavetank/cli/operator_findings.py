@@ -11,8 +11,11 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from wavetank.cli.acceptance import known_findings_of, write_accepted
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.operator_manifests import restart_for_missing_secrets
-from wavetank.cli.terminal import print_diff, print_line, print_lines
+from wavetank.cli.terminal import print_diff, print_line, print_lines, print_result
+from wavetank.invariants.plurals import format_count
+from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts.budget import Budget
 
 if TYPE_CHECKING:
@@ -93,6 +96,13 @@ class FindingReport:
         skipped = (*self.invalid_samples, *result.skipped)
         return evolve(result, is_rbac_strict=options.strict_rbac, skipped=skipped)
 
+    def exit_code(self, result: OperatorHuntResult) -> int:
+        """Return the exit code of the hunt."""
+        is_open = result.is_open or self.is_open
+        return exit_code(
+            violated=result.has_failed, interrupted=result.interrupted, undecided=is_open
+        )
+
     def _print_skeleton(self, skeleton: str) -> None:
         if skeleton and self._options.format != "json":
             print_diff(f"\n{skeleton}\n")
@@ -116,6 +126,14 @@ class FindingReport:
                 print_line(f"  {name}: {verdict}{f': {reason}' if reason else ''}")
         if result.found is not None:
             print_line("to accept a finding, pass --accept ID, or --write-accepted for all")
+
+    def print_verdict(self, result: OperatorHuntResult, operator: str) -> None:
+        """Print the last line."""
+        print_result(
+            f"{VERDICT_BY_EXIT_CODE[self.exit_code(result)]}: {result.summary} "
+            f"(operator {operator}; {format_count(result.runs, 'run')}, "
+            f"{format_count(result.steps, 'step')}, {result.seconds:.1f} s)"
+        )
 
     def to_json(self, result: OperatorHuntResult) -> dict[str, Any]:
         """Return the same as JSON data."""

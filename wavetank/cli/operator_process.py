@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from wavetank.cli.add_on_options import DEFAULT_PROCESS_BUDGET
+from wavetank.cli.counterexamples import print_saved
 from wavetank.cli.operator import (
     excluded_faults,
     explain_missing_responses,
@@ -18,6 +19,7 @@ from wavetank.cli.operator import (
     load_retest_plan,
     print_coverage_gaps,
     print_fault_free_run,
+    print_finding,
     print_timeline,
     print_violation,
     result_to_json,
@@ -26,7 +28,7 @@ from wavetank.cli.operator import (
     with_mock_arguments,
     with_old_operator_argument,
 )
-from wavetank.cli.operator_findings import FindingReport, print_advice, print_ids
+from wavetank.cli.operator_findings import FindingReport
 from wavetank.cli.operator_manifests import (
     hunt_in_watched_namespace,
     load_cluster,
@@ -44,7 +46,6 @@ from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import replay_command
-from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.hunt import OperatorHuntResult
@@ -101,8 +102,6 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
         result = report.run(hunt, budget)
     report.is_open = bool(hunt.unrepeated or hunt.premature)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
-    is_open = result.is_open or report.is_open
-    code = 1 if result.has_failed else 130 if result.interrupted else 3 if is_open else 0
     if options.format == "json":
         data = result_to_json(result, kept, options.show_fault_free) | report.to_json(result)
         for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
@@ -114,13 +113,9 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
         print_fault_free_run(result, options)
         _print_details(hunt, result, kept, options.after_dashes)
         report.print_summary(result)
-        print_result(
-            f"{VERDICT_BY_EXIT_CODE[code]}: {result.summary} (operator {label}; "
-            f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
-            f"{result.seconds:.1f} s)"
-        )
+        report.print_verdict(result, label)
     warn_if_unsaved(kept)
-    return code
+    return report.exit_code(result)
 
 
 def _parse_old_operator_command(options: argparse.Namespace) -> list[str]:
@@ -146,17 +141,13 @@ def _print_details(
     hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult, command: list[str]
 ) -> None:
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
-        print_timeline(found.outcome.cluster.story)
-        print_violation(found.trace.invariant, found.trace.evidence)
-        print_advice(found)
-        print_ids(found.ids)
+        print_finding(found)
         for reason in found.outcome.ended[-1:]:
             print_lines(reason.splitlines(), prefix="  ")
         print_line(f"  repeated in {hunt.repetitions_of(found)} runs")
         if path is not None:
+            print_saved(found.trace, path)
             replay = replay_command(found.trace, path)
-            print_line(f"  saved: {path}")
-            print_line(f"  replay it: {replay}")
             replay = with_old_operator_argument(
                 replay, found.plan, shlex.join(hunt.process.old_command)
             )

@@ -13,6 +13,7 @@ from attrs import evolve
 
 from wavetank.cli.acceptance import known_findings_of, write_accepted
 from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import reject_unsupported_options, trace_folder_of, warn
 from wavetank.cli.terminal import logged_status_line, print_lines, print_result
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
@@ -88,11 +89,11 @@ def hunt_real_components(
         )
     if is_written:
         write_accepted(options, _new_acceptances(tally))
-    if tally.findings and not is_written:
-        return 1
-    if tally.is_interrupted:
-        return 130
-    return 3 if tally.undecided or tally.unrepeated or request.left_out or not tally.judged else 0
+    return exit_code(
+        violated=tally.findings and not is_written,
+        interrupted=tally.is_interrupted,
+        undecided=tally.undecided or tally.unrepeated or request.left_out or not tally.judged,
+    )
 
 
 def _new_acceptances(tally: TrialStats) -> list[Acceptance]:

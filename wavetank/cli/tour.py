@@ -18,6 +18,7 @@ from pathlib import Path
 from attrs import define, evolve, field
 
 from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import warn_if_unsaved
 from wavetank.cli.terminal import (
     hunt_progress_line,
@@ -193,7 +194,7 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
         print_line(f"View the counterexample: wavetank show {shlex.quote(str(path))}")
     violated = sum(bool(result.traces) for result in unmodified)
     has_missed = len(found) < len(bugs) or not has_outage
-    code = 1 if violated else 130 if not is_running else 3 if has_missed else 0
+    code = exit_code(violated=violated, interrupted=not is_running, undecided=has_missed)
     steps = sum(stop.result.steps for stop in tour.stops)
     print_result(
         f"{VERDICT_BY_EXIT_CODE[code]}: found {len(found)} "
