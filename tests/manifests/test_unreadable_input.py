@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.safe_text import escape_output
 from wavetank.engine.acceptance.config_file import read_config
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.read import read_documents, read_manifests, read_manifests_text
@@ -84,5 +84,5 @@ def test_a_bad_namespace_is_blamed_on_the_configuration_file(tmp_path):
 
 
 def test_text_is_never_a_command_for_a_ci_runner():
-    text = escape_control_sequences("a\n \xa0::error::x\nb ##[error]y fd00::1")
+    text = escape_output("a\n \xa0::error::x\nb ##[error]y fd00::1")
     assert text == "a\n \xa0\\x3a:error::x\nb ##\\x5berror]y fd00::1"

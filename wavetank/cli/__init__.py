@@ -32,11 +32,13 @@ from wavetank.cli.command_parser import (
     list_common_options_first,
     subcommands_of,
 )
-from wavetank.cli.streams import discard_output, escape_control_sequences, tolerate_closed_pipes
+from wavetank.cli.streams import discard_output, tolerate_closed_pipes
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
 from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
+from wavetank.core.support.relations import group_by
+from wavetank.core.support.safe_text import escape_output
 from wavetank.version import __version__
 
 DESCRIPTION = "Simulate and model-check Kubernetes, etcd and Raft."
@@ -164,13 +166,11 @@ def command_group_of(command: str) -> str:
 
 def _format_command_groups() -> list[str]:
     """Return one paragraph of ``--help`` for each group of commands."""
-    groups: dict[str, str] = {}
     width = max(map(len, COMMANDS)) + 2
-    for name, command in COMMANDS.items():
-        group = command_group_of(name)
-        heading = groups.get(group, f"{group}:")
-        groups[group] = f"{heading}\n  {name:<{width}}{command.help}"
-    return list(groups.values())
+    return [
+        f"{group}:" + "".join(f"\n  {name:<{width}}{COMMANDS[name].help}" for name in names)
+        for group, names in group_by(COMMANDS, command_group_of).items()
+    ]
 
 
 def check_command_name(name: str) -> None:
@@ -335,7 +335,7 @@ def _reject_null_characters(options: argparse.Namespace) -> None:
 def _print_error(message: str, code: int) -> int:
     """Print the message to standard error, if it is open, and return ``code``."""
     if sys.stderr is not None:
-        print(f"wavetank: {escape_control_sequences(message)}", file=sys.stderr)
+        print(f"wavetank: {escape_output(message)}", file=sys.stderr)
     return code
 
 
@@ -356,7 +356,7 @@ def _report_crash(error: Exception) -> int:
     if isinstance(error, OSError) and error.errno == errno.ENAMETOOLONG:
         return _print_error(f"{truncate_name(str(error.filename))}: {error.strerror}", 2)
     if os.environ.get("WAVETANK_TRACEBACK"):
-        print(escape_control_sequences("".join(format_exception(error))), end="", file=sys.stderr)
+        print(escape_output("".join(format_exception(error))), end="", file=sys.stderr)
     if isinstance(error.__cause__, Exception):
         error = error.__cause__
     if _is_malformed_invariant(error):

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from wavetank.cli.streams import escape_control_sequences
+from wavetank.core.support.safe_text import escape_output
 from wavetank.invariants.plurals import format_count
 
 if TYPE_CHECKING:
@@ -40,4 +40,4 @@ def write_accepted(options: argparse.Namespace, acceptances: Sequence[Acceptance
     count = write_acceptances(path, acceptances)
     advice = "; replace each reason with your own" if count else ""
     message = f"added {format_count(count, 'accepted finding')} to {path}{advice}"
-    print(escape_control_sequences(message), file=sys.stderr)
+    print(escape_output(message), file=sys.stderr)

@@ -49,6 +49,7 @@ from wavetank.cli.check_report import (
     print_report,
 )
 from wavetank.cli.check_settings import read_settings
+from wavetank.cli.command_parser import add_command
 from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
@@ -70,10 +71,10 @@ from wavetank.cli.options import (
     warn_if_unsaved,
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.jobs import usable_cores
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -114,11 +115,7 @@ _TEST_READS_ALL = (
 
 def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
-        "check",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
+    parser = add_command(commands, "check", run, epilog=EPILOG)
     add = parser.add_argument
     add(
         "paths",
@@ -209,7 +206,6 @@ def register_command(commands: Any) -> None:
         help="Write test_SERVICE.py, with a pytest machine for each question about this Service",
     )
     add_acceptance_options(parser, "ID[=OBJECT]")
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
@@ -244,7 +240,7 @@ def run(options: argparse.Namespace) -> int:
             seed=options.seed,
             conditions=conditions,
             on_progress=progress.report,
-            jobs=options.jobs or _default_jobs(),
+            jobs=options.jobs or min(usable_cores(), MAX_DEFAULT_JOBS),
             all_traces=options.save_all or html is not None,
             upgrade_from=options.upgrade_from,
             apply_with=options.apply_with,
@@ -256,7 +252,7 @@ def run(options: argparse.Namespace) -> int:
             questions=options.questions,
         )
     for message in dict.fromkeys(each.message for each in checked.invalid):
-        print(escape_control_sequences(f"wavetank: {message}"), file=sys.stderr)
+        warn(message)
     has_more = checked.manifests.objects or checked.causes or checked.skipped
     if (
         checked.invalid
@@ -303,11 +299,6 @@ def _write_summary(path: Path | None, text: str) -> None:
             path.write_text(f"{text}\n", "utf-8")
     except OSError as error:
         raise BadInput(f"--summary {path}: cannot be written: {error.strerror}") from None
-
-
-def _default_jobs() -> int:
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return min(cores or 1, MAX_DEFAULT_JOBS)
 
 
 def _apply_acceptances(

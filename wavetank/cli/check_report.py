@@ -28,6 +28,7 @@ from wavetank.checks.scope import (
 )
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_lines, print_result, wrap_line
+from wavetank.core.support.relations import group_by
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
@@ -112,10 +113,7 @@ def print_report(
 
 def group_findings(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
     """Group findings by type and severity, in order of first appearance."""
-    groups: dict[tuple[str, Severity], list[ManifestFinding]] = {}
-    for cause in causes:
-        groups.setdefault((cause.type.headline, cause.weight), []).append(cause)
-    yield from groups.values()
+    yield from group_by(causes, lambda each: (each.type.headline, each.weight)).values()
 
 
 def _print_notes(checked: CheckResult, saved: SavedTraces) -> None:
@@ -202,9 +200,7 @@ def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
 
 def _format_unread(checked: CheckResult) -> Iterator[str]:
     """Yield what was skipped, grouped by its fix, and what was left out."""
-    groups: dict[str | None, list[UnreadInput]] = {}
-    for each in checked.skipped:
-        groups.setdefault(each.fix, []).append(each)
+    groups: dict[str | None, list[UnreadInput]] = group_by(checked.skipped, lambda each: each.fix)
     if excluded := [e for e in checked.manifests.unread if e.obstacle is UnreadReason.EXCLUDED]:
         groups[None] = excluded
     for fix, group in groups.items():

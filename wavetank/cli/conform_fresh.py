@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from wavetank.cli.command_parser import add_command
 from wavetank.cli.conform_cluster import generate_scenarios, record_cluster
 from wavetank.cli.conform_report import print_table, validate_count_options
 from wavetank.cli.conform_scheduler import record_scheduler
@@ -37,7 +38,7 @@ AGREEMENT_UNIT_BY_SUITE = {"apiserver": "requests", "cluster": "rounds", "schedu
 
 def register_command(suites: Any) -> None:
     """Add the command to the command line."""
-    parser = suites.add_parser("fresh", help=HELP, description=f"{HELP}.", epilog=EPILOG)
+    parser = add_command(suites, "fresh", run, help=HELP, description=f"{HELP}.", epilog=EPILOG)
     parser.add_argument(
         "--bin",
         type=Path,
@@ -54,7 +55,11 @@ def register_command(suites: Any) -> None:
         help="Record this suite (repeatable; default: all)",
     )
     parser.add_argument(
-        "--output", type=Path, metavar="DIR", help="Keep the recordings in DIR (default: fresh/)"
+        "--output",
+        type=Path,
+        default=Path("fresh"),
+        metavar="DIR",
+        help="Keep the recordings in DIR (default: fresh/)",
     )
     for flag, default, help in (
         ("--sequences", 66, "Record N sequences of API requests"),
@@ -66,7 +71,6 @@ def register_command(suites: Any) -> None:
             flag, type=int, default=default, metavar="N", help=f"{help} (default: {default})"
         )
     add_format_option(parser)
-    parser.set_defaults(run=run, output=Path("fresh"))
 
 
 def run(options: argparse.Namespace) -> int:

@@ -7,6 +7,7 @@ import argparse
 from wavetank.cli.explore_report import report_exploration
 from wavetank.cli.options import (
     budget_from_options,
+    parse_bounded_int,
     reject_unsupported_options,
     trace_folder_of,
 )
@@ -15,7 +16,7 @@ from wavetank.cli.terminal import (
     logged_status_line,
 )
 from wavetank.core.defects.defect import Defect
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.errors import BadInput
 from wavetank.report.delay_summary import (
     delay_result_to_json,
     format_delay_progress,
@@ -46,11 +47,7 @@ STATE_SEARCH_OPTIONS = (
 
 def parse_delay_bound(text: str) -> int:
     """Parse the value of ``--delays``."""
-    if not (text.isascii() and text.isdigit() and len(text) < 10 and int(text) <= MAX_DELAYS):
-        raise argparse.ArgumentTypeError(
-            f"expected a number from 0 to {MAX_DELAYS}; found {truncate_name(text)!r}"
-        )
-    return int(text)
+    return parse_bounded_int(text, 0, MAX_DELAYS)
 
 
 def run_delay_bounded_search(

@@ -43,6 +43,7 @@ from wavetank.core.models import (
 )
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.relations import group_pairs
 from wavetank.core.variants.renamed import released_variant
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
@@ -190,9 +191,7 @@ def _print_model_overview(entries: Sequence[ModelEntry]) -> None:
         ("faults (--faults)", faults),
         ("user operations (--user-operations)", operations),
     ):
-        sharing: dict[str, list[str]] = {}
-        for model, each in names.items():
-            sharing.setdefault(", ".join(each), []).append(model)
+        sharing = group_pairs((", ".join(each), model) for model, each in names.items())
         _print_entry(f"{heading}:", {", ".join(models): text for text, models in sharing.items()})
 
 

@@ -29,6 +29,7 @@ from wavetank.cli.terminal import (
     status_line,
 )
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count
 
 EPILOG = """\
@@ -207,9 +208,7 @@ def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:
         column.justify = "right"
-    by_file: dict[str, list[Any]] = {}
-    for each in tested:
-        by_file.setdefault(each.mutation.file, []).append(each)
+    by_file = group_by(tested, lambda each: each.mutation.file)
     for file, group in by_file.items():
         table.add_row(file.removeprefix("model/"), *_count_mutants(group, judges))
     areas = dict.fromkeys(file.split("/")[1] for file in by_file if file.count("/") > 1)

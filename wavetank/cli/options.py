@@ -9,12 +9,13 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Collection, Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.core.support.add_ons import offered
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.script_words import Notation, standard_word
 from wavetank.search.hunts import DRIVER_ALIASES
 from wavetank.search.hunts.budget import Budget, parse_seconds
@@ -124,10 +125,13 @@ def budget_from_options(options: argparse.Namespace, default: str | None) -> Bud
     return Budget.parse(default) if given == Budget() and default is not None else given
 
 
-def _parse_job_count(text: str) -> int:
-    if not (text.isascii() and text.isdigit() and len(text) < 10 and 1 <= int(text) <= MAX_JOBS):
+def parse_bounded_int(text: str, lowest: int, highest: int) -> int:
+    """Parse a whole number from ``lowest`` to ``highest``."""
+    if not (
+        text.isascii() and text.isdigit() and len(text) < 10 and lowest <= int(text) <= highest
+    ):
         raise argparse.ArgumentTypeError(
-            f"expected a number from 1 to {MAX_JOBS}; found {truncate_name(text)!r}"
+            f"expected a number from {lowest} to {highest}; found {truncate_name(text)!r}"
         )
     return int(text)
 
@@ -141,7 +145,13 @@ def add_jobs_option(
 ) -> None:
     """Add ``--jobs N`` as ``options.jobs``."""
     add_renamed_option(
-        parser, "--jobs", old=old, type=_parse_job_count, default=default, metavar="N", help=help
+        parser,
+        "--jobs",
+        old=old,
+        type=partial(parse_bounded_int, lowest=1, highest=MAX_JOBS),
+        default=default,
+        metavar="N",
+        help=help,
     )
 
 
@@ -349,7 +359,7 @@ def warn_if_unsaved(kept: SaveResult) -> None:
 def warn(text: str) -> None:
     """Print a line to standard error."""
     sys.stdout.flush()
-    print(f"wavetank: {escape_control_sequences(text)}", file=sys.stderr)
+    print(f"wavetank: {escape_output(text)}", file=sys.stderr)
 
 
 def format_skipped(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:

@@ -19,12 +19,12 @@ from wavetank.cli.options import (
     trace_folder_of,
     warn,
 )
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.cli.terminal import is_verbose, print_line, print_result
 from wavetank.core.extensions import load_extensions
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
@@ -168,7 +168,7 @@ def _print_tables(options: argparse.Namespace) -> int:
         )
         if warning := drift_warning(trace, focus.timeline):
             warn(warning)
-    print(escape_control_sequences(text))  # print_result would wrap the rows
+    print(escape_output(text))  # print_result would wrap the rows
     return 0
 
 

@@ -15,12 +15,6 @@ from typing import Any, TextIO
 
 from wavetank.core.support.log_commands import escape_log_commands_in_json
 from wavetank.core.support.safe_text import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
-from wavetank.core.support.safe_text import escape_output
-
-
-def escape_control_sequences(text: str) -> str:
-    """Escape what a terminal, a CI runner or ``patch`` would act on."""
-    return escape_output(text)
 
 
 def discard_output(stream: TextIO) -> None:

@@ -21,8 +21,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from wavetank.cli.streams import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
-from wavetank.cli.streams import escape_control_sequences
-from wavetank.core.support.safe_text import escape_commands
+from wavetank.core.support.safe_text import escape_commands, escape_output
 from wavetank.core.support.status_line import live_line, occasional_lines
 
 if TYPE_CHECKING:
@@ -110,14 +109,14 @@ def print_result(text: str = "", style: str | None = None) -> None:
 
     In a terminal, long lines wrap between words. In a pipe or file they are not wrapped.
     """
-    text = escape_control_sequences(text)
+    text = escape_output(text)
     if _can_print_without_rich(text):
         print(text, flush=True)
         return
     console = _console()
     if sys.stdout.isatty():
         wrapped = "\n".join(wrap_line(line, console.width) for line in text.split("\n"))
-        text = escape_control_sequences(wrapped)  # other words now start a line
+        text = escape_output(wrapped)  # other words now start a line
     console.print(text, style=style)
 
 
@@ -167,10 +166,8 @@ def status_line(first: str) -> Iterator[Callable[[str], None]]:
     if is_quiet() or not sys.stderr.isatty():
         yield lambda _: None
         return
-    with live_line(
-        _console(stderr=True), escape_control_sequences(first), owns_output=True
-    ) as show:
-        yield lambda text: show(escape_control_sequences(text))
+    with live_line(_console(stderr=True), escape_output(first), owns_output=True) as show:
+        yield lambda text: show(escape_output(text))
 
 
 @contextmanager
@@ -183,7 +180,7 @@ def logged_status_line(first: str, every: float | None = None) -> Iterator[Calla
 
 def print_stderr(text: str) -> None:
     """Print a line to standard error, above any status line."""
-    _console(stderr=True).print(escape_control_sequences(text))
+    _console(stderr=True).print(escape_output(text))
 
 
 @contextmanager
