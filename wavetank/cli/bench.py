@@ -24,7 +24,6 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.terminal import hunt_progress_line, print_line, print_result, print_table
 from wavetank.core.defects.bank import all_defects, defect_named
-from wavetank.core.extensions import load_extensions
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.invariants.plurals import format_count
@@ -118,7 +117,6 @@ def register_command(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Run the benchmark and print the table. Return 3 if over 10 % of seeds missed a defect."""
-    load_extensions(options.extensions)
     names = [defect_named(name).id for name in options.ids]
     names = names or [defect.id for defect in all_defects()]
     drivers = DRIVER_NAMES if "all" in options.driver else options.driver

@@ -72,7 +72,6 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
 from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.support.jobs import usable_cores
 from wavetank.core.support.namespaces import use_default_namespace
@@ -225,7 +224,6 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput("--write-test: a test cannot read standard input; save it to a file")
     settings, not_in_effect = read_settings(options)
     fail_on = FAIL_ON_LEVELS[options.fail_on or settings.fail_on or "error"]
-    load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
     _write_summary(options.summary, "### wavetank: the check did not finish; see its log")
     budget = budget_from_options(options, None)

@@ -13,7 +13,6 @@ from attrs import asdict
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import print_lines, print_result, print_stderr, status_line
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.traces.trace_file import read_trace
@@ -74,7 +73,6 @@ def run(options: argparse.Namespace) -> int:
 
     if options.repeats < 1:
         raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
-    load_extensions(options.extensions)
     release, counts = find_release(options.real), Counter[str]()
     for path in options.files:
         try:

@@ -40,7 +40,7 @@ from wavetank.cli.terminal import (
 )
 from wavetank.core.defects.bank import defect_named, is_applicable_to
 from wavetank.core.defects.defect import Defect
-from wavetank.core.extensions import invariants_for, load_extensions, lookup_invariant, lookup_level
+from wavetank.core.extensions import invariants_for, lookup_invariant, lookup_level
 from wavetank.core.models import DEFAULT_MODEL, model_named
 from wavetank.core.proofs.refinement import (
     format_refinement_coverage,
@@ -196,7 +196,6 @@ def register_command(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Run the search, print the result and save any counterexample."""
-    load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
     question = _build_search_problem(options, defect)
     warn_of_unused_extensions(options, question.model)

@@ -49,7 +49,6 @@ from wavetank.cli.terminal import (
     hunt_progress_line,
     is_quiet,
 )
-from wavetank.core.extensions import load_extensions
 from wavetank.core.models import DEFAULT_MODEL, huntable_model_names, model_entry_named
 from wavetank.core.support.add_ons import offered
 from wavetank.core.support.bundled_files import is_existing_path
@@ -239,7 +238,6 @@ def _add_search_options(group: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Run the hunt that the options select, and return its exit code."""
-    load_extensions(options.extensions)
     return _select_hunt(options)(options)
 
 

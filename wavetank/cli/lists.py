@@ -32,7 +32,6 @@ from wavetank.core.defects.confirmations import (
     title_with_confirmation,
 )
 from wavetank.core.defects.defect import Anomaly, Defect
-from wavetank.core.extensions import load_extensions
 from wavetank.core.models import (
     ModelEntry,
     all_models,
@@ -122,7 +121,6 @@ def register_command(commands: Any) -> None:
 
 def list_models(options: argparse.Namespace) -> int:
     """List the models, including the user's own."""
-    load_extensions(options.extensions)
     selected = [model_entry_named(name) for name in options.names or huntable_model_names()]
     if options.format == "json":
         return _print_json(map(_model_to_json, selected))
@@ -197,7 +195,6 @@ def _print_model_overview(entries: Sequence[ModelEntry]) -> None:
 
 def list_invariants(options: argparse.Namespace) -> int:
     """List the invariants."""
-    load_extensions(options.extensions)
     levels = {level.selector: level for level in Level if level.selector in options.names}
     names = [name for name in options.names if name not in levels]
     if options.model is not None:
@@ -312,7 +309,6 @@ def _component_names(invariant: Invariant) -> tuple[str, ...]:
 
 def list_defects(options: argparse.Namespace) -> int:
     """List the bug catalogue."""
-    load_extensions(options.extensions)
     selected = [defect_named(name) for name in options.names] or list(all_defects())
     if options.model is not None:
         model = model_named(options.model)

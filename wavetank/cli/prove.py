@@ -15,7 +15,6 @@ from wavetank.cli.options import (
     add_timeout_option,
 )
 from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
-from wavetank.core.extensions import load_extensions
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.invariants.plurals import format_count
@@ -67,7 +66,6 @@ def run(options: argparse.Namespace) -> int:
     """Check the proofs, print each verdict and return the exit code."""
     from wavetank.core.proofs.prover import prove
 
-    load_extensions(options.extensions)
     proofs = [proof_named(name) for name in dict.fromkeys(options.names or proof_names())]
     if options.defect is not None:
         proofs = _proofs_with_defect(proofs, options.defect)

@@ -26,7 +26,6 @@ from wavetank.cli.terminal import (
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.extensions import load_extensions
 from wavetank.core.scene import diff_cards
 from wavetank.core.support.add_ons import offered
 from wavetank.core.support.bundled_files import is_bundled
@@ -98,7 +97,6 @@ def register_command(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Replay the trace and print the result."""
-    load_extensions(options.extensions)
     if len(options.files) == 1:
         return _replay_file(options.files[0], options)
     codes = []

@@ -24,7 +24,6 @@ from wavetank.cli.options import (
     warn,
 )
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.interrupts import defer_interrupts
@@ -194,7 +193,6 @@ def run(options: argparse.Namespace) -> int:
 
     if not 0 <= options.port < 65536:
         raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
-    load_extensions(options.extensions)
     folder = trace_folder_of(options)
 
     def tell(broken: Any) -> None:

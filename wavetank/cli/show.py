@@ -20,7 +20,6 @@ from wavetank.cli.options import (
     warn,
 )
 from wavetank.cli.terminal import is_verbose, print_line, print_result
-from wavetank.core.extensions import load_extensions
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean
@@ -118,7 +117,6 @@ def _parse_resources(text: str) -> tuple[str, ...]:
 
 def run(options: argparse.Namespace) -> int:
     """Validate all output paths, then write each trace; or print tables, or serve the page."""
-    load_extensions(options.extensions)
     wants_tables = options.get is not None or options.step is not None
     if wants_tables and (options.interactive or options.output or options.format != "html"):
         raise BadInput("--get and --step print tables; remove --interactive, --output and --format")

@@ -15,7 +15,6 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.terminal import print_lines, print_result
 from wavetank.core.defects.bank import put_back
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import (
@@ -51,7 +50,6 @@ def register_command(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Shrink the trace, print it and save it next to the original."""
-    load_extensions(options.extensions)
     trace = read_trace(options.file)
     with only_needed_controllers(trace):
         return _shrink_and_save(trace, options)

@@ -36,7 +36,6 @@ from wavetank.cli.options import (
     warn_if_unsaved,
 )
 from wavetank.cli.terminal import logged_status_line, print_line, print_result, print_stderr
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deadlines import deadline
 from wavetank.core.support.errors import BadInput
@@ -170,7 +169,6 @@ def run(options: argparse.Namespace) -> int:
             f"{question}: no argument is an existing file or directory; pass manifests, a cluster "
             "dump, or - for stdin"
         )
-    load_extensions(options.extensions)
     folder, began = trace_folder_of(options), time.monotonic()
     answer, assumed, size = _evaluate_scenario(question, paths, options)
     kept = save_traces([answer.trace] if answer.trace else [], folder)
