@@ -239,7 +239,7 @@ def run(options: argparse.Namespace) -> int:
         refinement = {"refinement": summarize_refinement_coverage(tally)} if tally else {}
         report_exploration(trace, defect, folder, search_result_to_json(explored) | refinement)
     else:
-        lines = format_search_result(explored, means, verbose=is_verbose())
+        lines = list(format_search_result(explored, means, verbose=is_verbose()))
         lines[-1:-1] = () if trace else format_refinement_coverage(tally)
         report_exploration(trace, defect, folder, lines)
     return _exit_code(explored)

@@ -68,7 +68,7 @@ def run_delay_bounded_search(
     if options.format == "json":
         report_exploration(result.trace, defect, folder, delay_result_to_json(result))
     else:
-        lines = format_delay_result(result, verbose=is_verbose())
+        lines = list(format_delay_result(result, verbose=is_verbose()))
         notes = (f"Deviation: {each.sentence()}" for each in result.deviations)
         report_exploration(result.trace, defect, folder, lines, notes)
     if result.stopped == "interrupted":
