@@ -284,7 +284,7 @@ def _run_with_error_handling(arguments: Sequence[str] | None) -> int:
 
 
 def _dispatch(options: argparse.Namespace) -> int:
-    """Load any extensions and run the command. An extension's ``exit()`` is invalid input."""
+    """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
     from wavetank.cli.terminal import Verbosity, use_verbosity
     from wavetank.core.support.namespaces import use_default_namespace
 
@@ -295,10 +295,6 @@ def _dispatch(options: argparse.Namespace) -> int:
             listen_for_warnings(_print_warning),
             _feature_gates_context(getattr(options, "manifest_gates", "")),
         ):
-            if hasattr(options, "extensions"):
-                from wavetank.core.extensions import load_extensions
-
-                load_extensions(options.extensions)
             code: int = options.run(options)
     except SystemExit as error:
         place = _extension_location(error)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import textwrap
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import Any, NoReturn
 
 from wavetank.core.support.errors import BadInput
@@ -73,8 +74,19 @@ def add_command(
 ) -> argparse.ArgumentParser:
     """Add a subcommand that calls ``run``. ``details`` are as for ``add_parser``."""
     parser: argparse.ArgumentParser = commands.add_parser(name, **details)
-    parser.set_defaults(run=run)
+    parser.set_defaults(run=partial(_run_with_extensions, run))
     return parser
+
+
+def _run_with_extensions(
+    run: Callable[[argparse.Namespace], int], options: argparse.Namespace
+) -> int:
+    """Run a command. If it has ``--with``, first load those files and the installed extensions."""
+    if hasattr(options, "extensions"):
+        from wavetank.core.extensions import load_extensions
+
+        load_extensions(options.extensions)
+    return run(options)
 
 
 def subcommands_of(parser: argparse.ArgumentParser) -> Mapping[str, argparse.ArgumentParser]:

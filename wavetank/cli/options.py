@@ -281,7 +281,7 @@ def reject_unsupported_options(
 
 
 def add_extension_option(parser: argparse.ArgumentParser) -> None:
-    """Add ``--with FILE`` and its old spelling ``--invariants``, which ``main`` loads."""
+    """Add ``--with FILE`` and its old spelling ``--invariants``, which ``add_command`` loads."""
     add_renamed_option(
         parser,
         "--with",

@@ -13,6 +13,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
+from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import (
     add_extension_option,
     add_hidden_option_alias,
@@ -52,8 +53,10 @@ interrupted.
 
 def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
+    parser = add_command(
+        commands,
         "serve",
+        run,
         description="Serve a simulated cluster over HTTP on 127.0.0.1, for kubectl and operators. "
         "Invariants are checked at every step.",
         usage="%(prog)s [PATH...] [options] [-- COMMAND...]",
@@ -175,7 +178,7 @@ def register_command(commands: Any) -> None:
     add_extension_option(parser)
     add_save_options(parser)
     add_namespace_option(parser)
-    parser.set_defaults(run=run, after_dashes=[])
+    parser.set_defaults(after_dashes=[])
 
 
 def run(options: argparse.Namespace) -> int:
