@@ -38,6 +38,7 @@ from wavetank.invariants.histories.offline import (
 )
 from wavetank.invariants.histories.specifications import REGISTER_SPEC
 from wavetank.invariants.plurals import format_count
+from wavetank.report.output_file import resolve_output, write_atomically
 
 EPILOG = """\
 examples:
@@ -126,7 +127,7 @@ def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
     began, as_json = time.perf_counter(), options.format == "json"
     files = [file for given in options.files for file in _find_history_files(given)]
-    place = options.output and _resolve_html_path(options.output, files[0])
+    place = options.output and resolve_output(options.output, files[0])
     explain = options.explain
     if explain is None:
         explain = as_json or bool(place) or (len(files) == 1 and not is_quiet())
@@ -171,15 +172,8 @@ def _print_history(judged: CheckedHistory, options: argparse.Namespace) -> None:
         print_lines(details)
 
 
-def _resolve_html_path(output: Path, first: Path) -> Path:
-    from wavetank.report.output_file import resolve_output
-
-    return resolve_output(output, first)
-
-
 def _write_html_page(place: Path, judged: Sequence[CheckedHistory]) -> None:
     from wavetank.report.history_page import render_history_page
-    from wavetank.report.output_file import write_atomically
 
     write_atomically(place, render_history_page(map(_render_section, judged)))
 

@@ -208,7 +208,6 @@ def _has_initial_state_options(options: argparse.Namespace) -> bool:
 
 
 def _serve_viewer(options: argparse.Namespace) -> int:
-    from wavetank.core.support.interrupts import sigterm_as_interrupt
     from wavetank.report.viewer.server import ViewerServer
     from wavetank.report.viewer.session import InteractiveSession
 
@@ -221,10 +220,9 @@ def _serve_viewer(options: argparse.Namespace) -> int:
         ViewerServer(session, options.port) as server,
     ):
         try:
-            with sigterm_as_interrupt():
-                print_result(f"Serving {server.url} (Ctrl-C stops it)")
-                sys.stdout.flush()
-                server.serve_forever()
+            print_result(f"Serving {server.url} (Ctrl-C stops it)")
+            sys.stdout.flush()
+            server.serve_forever()
         except KeyboardInterrupt:
             print_line("Stopped.")
     return 0
