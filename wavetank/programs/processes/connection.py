@@ -50,9 +50,8 @@ class ServerConnection:
 
     def answer(self, answer: ServerResponse) -> None:
         """Send a complete response and close the connection."""
-        if not self.is_closed:
-            self._send(encode_response(answer, keeps=False))
-            self.end()
+        self.write(encode_response(answer, keeps=False))
+        self.end()
 
     def upgrade(self, answer: ServerResponse, receive: Callable[[bytes], None]) -> None:
         """Send the head of a response, and pass all further bytes of the client to ``receive``."""
@@ -60,7 +59,7 @@ class ServerConnection:
         self.write(encode_head(answer.code, answer.headers, keeps=True))
 
     def write(self, data: bytes) -> None:
-        """Send bytes on an upgraded connection."""
+        """Send bytes, unless the connection is closed."""
         if data and not self.is_closed:
             self._send(data)
 
@@ -70,14 +69,12 @@ class ServerConnection:
 
     def tell(self, content: bytes) -> None:
         """Send one chunk of the watch response."""
-        if not self.is_closed:
-            self._send(encode_chunk(content))
+        self.write(encode_chunk(content))
 
     def finish(self) -> None:
         """Send the final chunk of the watch response and close the connection."""
-        if not self.is_closed:
-            self._send(encode_chunk(b""))
-            self.end()
+        self.tell(b"")
+        self.end()
 
     def end(self) -> None:
         """Close the connection, whether or not the response is complete."""

@@ -10,15 +10,13 @@ from contextlib import suppress
 
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
+from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
 from wavetank.programs.serve.wire import BadRequestError
 
 RequestHandler = Callable[[ServerConnection, IncomingRequest], None]
-TlsContextFactory = Callable[[], ssl.SSLContext]
-
-_TLS_HANDSHAKE = b"\x16"
 
 
 class _ClientSocket:
@@ -31,11 +29,9 @@ class _ClientSocket:
         ask: RequestHandler,
         tls: TlsContextFactory | None,
     ) -> None:
-        self._tls_factory = tls
-        self._tls: ssl.SSLObject | None = None
-        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._peer, self._selector = peer, selector
         self._unsent = bytearray()
+        self._tls = OptionalTls(tls, self._unsent.extend)
         self._connection = ServerConnection(ask, self._send, self._flush)
         peer.setblocking(False)
         with suppress(OSError):
@@ -54,7 +50,7 @@ class _ClientSocket:
                 self.close()
             elif not self._connection.is_closed:
                 try:
-                    if data := self._decrypt(data):
+                    if data := self._tls.receive(data):
                         self._connection.receive(data)
                 except ssl.SSLError:
                     self.close()
@@ -62,27 +58,8 @@ class _ClientSocket:
                     self._connection.answer(error.answer)
         self._flush()
 
-    def _decrypt(self, data: bytes) -> bytes:
-        """Return the plain bytes. The first byte of a connection tells whether it uses TLS."""
-        offer, self._tls_factory = self._tls_factory, None
-        if offer is not None and data.startswith(_TLS_HANDSHAKE):
-            self._tls = offer().wrap_bio(self._incoming, self._outgoing, server_side=True)
-        if self._tls is None:
-            return data
-        self._incoming.write(data)
-        data = b""
-        with suppress(ssl.SSLWantReadError):
-            while more := self._tls.read(1 << 16):
-                data += more
-        self._unsent += self._outgoing.read()
-        return data
-
     def _send(self, data: bytes) -> None:
-        if self._tls is not None:
-            with suppress(ssl.SSLError):  # the client has left
-                self._tls.write(data)
-            data = self._outgoing.read()
-        self._unsent += data
+        self._tls.send(data)
         self._flush()
 
     def _flush(self) -> None:

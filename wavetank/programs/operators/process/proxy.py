@@ -6,7 +6,6 @@ It shares the listener of the API server. HTTPS ends here, with certificates of 
 from __future__ import annotations
 
 import ssl
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from wavetank.programs.operators.process.certificates import ca_certificate_pem,
 from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.listener import HttpListener
+from wavetank.programs.processes.tls import OptionalTls
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
 from wavetank.programs.serve.server import HOST
 from wavetank.programs.serve.wire import BadRequestError
@@ -26,7 +26,6 @@ _CA_BUNDLE_ENV_VARS = (
     "NODE_EXTRA_CA_CERTS",
     "AWS_CA_BUNDLE",
 )
-_TLS_HANDSHAKE = b"\x16"
 
 
 def attach_proxy(
@@ -73,36 +72,19 @@ class _ConnectTunnel:
         self, simulation: OperatorSimulation, outer: ServerConnection, origin: str
     ) -> None:
         self._simulation, self._outer, self._origin = simulation, outer, origin
+        host = origin.rpartition(":")[0].strip("[]")
+        self._tls = OptionalTls(partial(server_tls_context, host), outer.write)
         self._inner = ServerConnection(
             lambda talk, request: simulation.ask(talk, with_absolute_url(request, origin)),
-            self._send,
+            self._tls.send,
             outer.end,
         )
-        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._tls: ssl.SSLObject | None = None
-        self._is_new = True
 
     def receive(self, data: bytes) -> None:
         try:
-            if self._is_new and data.startswith(_TLS_HANDSHAKE):
-                context = server_tls_context(self._origin.rpartition(":")[0].strip("[]"))
-                self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
-            self._is_new = False
-            if self._tls is None:
-                self._inner.receive(data)
-                return
-            self._incoming.write(data)
-            with suppress(ssl.SSLWantReadError):
-                while plain := self._tls.read(1 << 16):
-                    self._inner.receive(plain)
-            self._outer.write(self._outgoing.read())
+            if plain := self._tls.receive(data):
+                self._inner.receive(plain)
         except (ssl.SSLError, UnicodeError, BadRequestError):
             attempt = f"reach {self._origin} without HTTP/1 or without trusting $SSL_CERT_FILE"
             self._simulation.note_refusal(attempt)
             self._outer.end()
-
-    def _send(self, data: bytes) -> None:
-        if self._tls is not None and not self._outer.is_closed:
-            self._tls.write(data)
-            data = self._outgoing.read()
-        self._outer.write(data)
