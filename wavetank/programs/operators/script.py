@@ -29,7 +29,7 @@ from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.user_operations import Operations, Scenario, UserOperation
-from wavetank.programs.serve.discovery import served_kinds
+from wavetank.programs.serve.discovery import collection_path, served_kinds
 
 SCRIPT_VERSION = 1
 
@@ -124,9 +124,7 @@ class _ScriptReader:
         if verb == "create" and identity not in self._known:
             raise BadInput(f"{short_repr(target)} is not in the manifests; give the whole object")
         row = self._row(data)
-        root = "apis" if "/" in row.api_version else "api"
-        scope = f"/namespaces/{namespace}" if row.namespaced else ""
-        collection = f"/{root}/{row.api_version}{scope}/{row.plural}"
+        collection = collection_path(row, namespace)
         label = f"{kind} {namespace}/{name}" if row.namespaced else f"{kind} {name}"
         if verb == "create" and identity not in self._used:
             self.initial.pop(identity, None)

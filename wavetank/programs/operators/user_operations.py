@@ -31,7 +31,7 @@ from wavetank.programs.operators.spec_edits import (
     spec_edits,
     without_indexes,
 )
-from wavetank.programs.serve.discovery import served_kinds
+from wavetank.programs.serve.discovery import collection_path, served_kinds
 from wavetank.programs.serve.faults import MERGE_PATCH as MERGE_PATCH
 
 MAX_EDIT_SCENARIOS = 6
@@ -137,8 +137,7 @@ def collection_path_of(obj: Any, config: KubeConfig) -> str:
     version = encode_object(obj)["apiVersion"]
     rows = [row for row in served_kinds(_crds_in_config(config)) if row.name == obj.kind]
     row = next((each for each in rows if each.api_version == version), rows[0])
-    scope = f"/namespaces/{obj.metadata.namespace or 'default'}" if row.namespaced else ""
-    return f"/{'apis' if '/' in row.api_version else 'api'}/{row.api_version}{scope}/{row.plural}"
+    return collection_path(row, obj.metadata.namespace or "default")
 
 
 @frozen

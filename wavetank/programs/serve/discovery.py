@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_table import KIND_TABLE, Kind
 from wavetank.model.api.kinds import kinds_from_crd
@@ -81,6 +82,12 @@ def served_kinds(definitions: Iterable[CustomResourceDefinition]) -> tuple[Kind,
     return (*KIND_TABLE, *others, *custom)
 
 
+def collection_path(row: Kind, namespace: str) -> str:
+    """Return the path of a kind's objects. Only a namespaced kind uses ``namespace``."""
+    scope = f"/namespaces/{namespace}" if row.namespaced else ""
+    return f"/{'apis' if row.group else 'api'}/{row.api_version}{scope}/{row.plural}"
+
+
 def _group_version_kind(group: str, version: str, kind: str) -> dict[str, str]:
     return {"group": group, "version": version, "kind": kind}
 
@@ -114,55 +121,43 @@ def build_resource_list(rows: Iterable[Kind], api_version: str) -> dict[str, Any
     """Return the APIResourceList for a group version (``/apis/apps/v1``), or None if it is
     empty.
     """
-    entries: list[dict[str, Any]] = []
-    for row in rows:
-        if row.api_version != api_version:
-            continue
-        scope = {"namespaced": row.namespaced}
-        entries.append(
-            {"name": row.plural, "singularName": row.singular, **scope, "kind": row.kind}
-            | {"verbs": _supported_verbs(row), **_short_names(row), **_categories(row)}
-        )
-        for name, group, version, kind, verbs in _subresources_of(row):
-            entry = {"name": f"{row.plural}/{name}", "singularName": "", **scope, "kind": kind}
-            if (group, version) != (row.group, row.version):
-                entry |= {"group": group, "version": version}
-            entries.append(entry | {"verbs": list(verbs)})
-    for review in REVIEW_RESOURCES:
-        if review.api_version == api_version:
-            entry = {
-                "name": review.plural,
-                "singularName": review.kind.lower(),
-                "namespaced": False,
-            }
-            entries.append(entry | {"kind": review.kind, "verbs": ["create"]})
-    if api_version == "v1":
-        entries.append(
-            {
-                "name": BINDINGS_RESOURCE,
-                "singularName": "binding",
-                "namespaced": True,
-                "kind": "Binding",
-            }
-            | {"verbs": ["create"]}
-        )
+    group, _, version = api_version.rpartition("/")
+    resources = _aggregated_resources(rows, group, version)
+    entries = [entry for each in resources for entry in _unaggregated_entries(each)]
     if not entries:
         return None
     head = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api_version}
     return head | {"resources": entries}
 
 
+def _unaggregated_entries(resource: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield an entry of aggregated discovery, and each of its subresources, as an APIResource."""
+    plural, kind = resource["resource"], resource["responseKind"]
+    scope = {"namespaced": resource["scope"] == "Namespaced"}
+    yield {
+        "name": plural,
+        "singularName": resource["singularResource"],
+        **scope,
+        "kind": kind["kind"],
+        **{key: resource[key] for key in ("verbs", "shortNames", "categories") if key in resource},
+    }
+    for each in resource.get("subresources", ()):
+        own = each["responseKind"]
+        is_foreign = (own["group"], own["version"]) != (kind["group"], kind["version"])
+        yield {
+            "name": f"{plural}/{each['subresource']}",
+            "singularName": "",
+            **scope,
+            "kind": own["kind"],
+            **({"group": own["group"], "version": own["version"]} if is_foreign else {}),
+            "verbs": each["verbs"],
+        }
+
+
 def _versions_by_group(rows: Iterable[Kind]) -> dict[str, list[str]]:
     """Return the versions of each group except the core group, in the order of ``rows``."""
-    versions: dict[str, list[str]] = {}
-    served = [(row.group, row.version) for row in rows]
-    for group, version in (
-        *served,
-        *((review.group, review.version) for review in REVIEW_RESOURCES),
-    ):
-        if group and version not in versions.setdefault(group, []):
-            versions[group].append(version)
-    return versions
+    served: Iterable[Kind | ReviewResource] = (*rows, *REVIEW_RESOURCES)
+    return group_pairs(dict.fromkeys((each.group, each.version) for each in served if each.group))
 
 
 def _group_entry(name: str, versions: list[str]) -> dict[str, Any]:

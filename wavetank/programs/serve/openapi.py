@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.programs.serve.discovery import collection_path
 from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
 
 _SCALAR_SCHEMAS: dict[str, dict[str, Any]] = {
@@ -103,8 +104,7 @@ _WRITE_PARAMETERS = [
 
 def _openapi_paths(row: Kind) -> dict[str, Any]:
     """Return a kind's paths with their write parameters, which is all that clients look for."""
-    root = f"/apis/{row.api_version}" if row.group else f"/api/{row.version}"
-    scope = "/namespaces/{namespace}" if row.namespaced else ""
+    collection = collection_path(row, "{namespace}")
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
     responses = {"200": {"description": "OK"}}
     schema = {"$ref": f"#/components/schemas/{_definition_name(_schema_name(row))}"}
@@ -121,12 +121,12 @@ def _openapi_paths(row: Kind) -> dict[str, Any]:
 
     scope_parameters = ("namespace",) if row.namespaced else ()
     return {
-        f"{root}{scope}/{row.plural}": {
+        collection: {
             **parameters(*scope_parameters),
             "get": verb("list"),
             "post": verb("post", JSON_MEDIA_TYPE),
         },
-        f"{root}{scope}/{row.plural}/{{name}}": {
+        f"{collection}/{{name}}": {
             **parameters(*scope_parameters, "name"),
             "get": verb("get"),
             "put": verb("put", JSON_MEDIA_TYPE),
