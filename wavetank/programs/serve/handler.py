@@ -128,6 +128,14 @@ class WatchStream:
     seconds: int = 0
 
 
+class BadRequestError(Exception):
+    """The request cannot be processed. ``answer`` is the response to it."""
+
+    def __init__(self, answer: ServerResponse) -> None:
+        super().__init__(answer.code)
+        self.answer = answer
+
+
 def error_response(code: int, message: str, reason: str | None = None) -> ServerResponse:
     """Return an error response with a Status body."""
     return _from_model_response(failure_response(code, message, reason))
@@ -212,18 +220,21 @@ def handle_request(
             query = f"fieldSelector=metadata.name%3D{name}&{query}"
         request = evolve(request, target=f"{path}?watch=true&{query}")
     subresource = _core_subresource(parts)
-    if tokens is not None and (account := _TOKEN_PATH.fullmatch(path)):
-        return _serve_token_request(
-            session, request, tokens, unquote(account[1]), unquote(account[2])
-        )
-    if subresource in UNSUPPORTED_SUBRESOURCES:
-        return error_response(
-            501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
-        )
-    for review in discovery.REVIEW_RESOURCES:
-        if parts[1:] == [*review.api_version.split("/"), review.plural]:
-            return _serve_review(session, review, request, tokens)
-    return _serve_resource(session, request, query, form)
+    try:
+        if tokens is not None and (account := _TOKEN_PATH.fullmatch(path)):
+            return _serve_token_request(
+                session, request, tokens, unquote(account[1]), unquote(account[2])
+            )
+        if subresource in UNSUPPORTED_SUBRESOURCES:
+            return error_response(
+                501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
+            )
+        for review in discovery.REVIEW_RESOURCES:
+            if parts[1:] == [*review.api_version.split("/"), review.plural]:
+                return _serve_review(session, review, request, tokens)
+        return _serve_resource(session, request, query, form)
+    except BadRequestError as error:
+        return error.answer
 
 
 _TOKEN_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/serviceaccounts/([^/]+)/token")
@@ -317,21 +328,19 @@ def _find_discovery_document(
             return None
 
 
-def _parse_posted_object(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerResponse:
+def _parse_posted_object(request: IncomingRequest, kind: str) -> dict[str, Any]:
     """Return the ``metadata`` and ``spec`` of an object that is posted but never stored."""
     if request.method != "POST":
-        return error_response(
-            405, "the server does not allow this method on the requested resource"
+        raise BadRequestError(
+            error_response(405, "the server does not allow this method on the requested resource")
         )
     body = _decode_body(request)
-    if isinstance(body, ServerResponse):
-        return body
     try:
         data = json.loads(body or "{}")
     except (ValueError, RecursionError):
         data = None
     if not isinstance(data, dict):
-        return error_response(400, f"expected a {kind} as JSON")
+        raise BadRequestError(error_response(400, f"expected a {kind} as JSON"))
     spec = data.get("spec")
     return {"metadata": data.get("metadata") or {}, "spec": spec if isinstance(spec, dict) else {}}
 
@@ -341,8 +350,6 @@ def _serve_token_request(
 ) -> ServerResponse:
     """Respond to a TokenRequest for a service account."""
     sent = _parse_posted_object(request, "TokenRequest")
-    if isinstance(sent, ServerResponse):
-        return sent
     issued = tokens.request(session.plane, namespace, name, freeze(sent["spec"]))
     if isinstance(issued, HttpResponse):
         return _from_model_response(issued)
@@ -358,8 +365,6 @@ def _serve_review(
 ) -> ServerResponse:
     """Respond to an access or identity review by echoing it with a status."""
     echoed = _parse_posted_object(request, review.kind)
-    if isinstance(echoed, ServerResponse):
-        return echoed
     head, spec = {"kind": review.kind, "apiVersion": review.api_version}, freeze(echoed["spec"])
     if review.kind != "TokenReview":
         status = compute_review_status(
@@ -390,21 +395,23 @@ def _replace_lone_surrogates(text: str) -> str:
     return normalized.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
 
-def _decode_body(request: IncomingRequest) -> str | ServerResponse:
-    """Return the request body as JSON text, or an error response."""
+def _decode_body(request: IncomingRequest) -> str:
+    """Return the request body as JSON text. Raises :class:`BadRequestError`."""
     if "protobuf" in request.headers.get("content-type", ""):
         try:
             return json.dumps(decode_protobuf(request.body), ensure_ascii=False)
         except ProtobufDecodeError as error:
-            return error_response(
-                415,
-                f"{error}; configure the client to send JSON instead (in client-go, set "
-                'rest.Config.ContentType = "application/json")',
-            )
+            raise BadRequestError(
+                error_response(
+                    415,
+                    f"{error}; configure the client to send JSON instead (in client-go, set "
+                    'rest.Config.ContentType = "application/json")',
+                )
+            ) from None
     try:
         text = request.body.decode()
     except UnicodeDecodeError:
-        return error_response(400, "the request body is not valid UTF-8")
+        raise BadRequestError(error_response(400, "the request body is not valid UTF-8")) from None
     if (
         "yaml" in request.headers.get("content-type", "")
         and text
@@ -416,11 +423,13 @@ def _decode_body(request: IncomingRequest) -> str | ServerResponse:
         try:
             text = yaml_to_json(text)
         except BadInput as error:
-            return error_response(400, str(error))
+            raise BadRequestError(error_response(400, str(error))) from None
     text = text.replace("\r", " ")  # whitespace between JSON values, and invalid inside them
     if CONTROL_CHARACTERS.search(text):
-        return error_response(
-            400, "the request body is not valid JSON: it contains control characters"
+        raise BadRequestError(
+            error_response(
+                400, "the request body is not valid JSON: it contains control characters"
+            )
         )
     return _replace_lone_surrogates(text) if SURROGATE_ESCAPE.search(text) else text
 
@@ -439,8 +448,6 @@ def _serve_resource(
     session: Backend, request: IncomingRequest, query: str, form: ResponseFormat
 ) -> ServerResponse | WatchStream:
     body = _decode_body(request)
-    if isinstance(body, ServerResponse):
-        return body
     content_type = request.headers.get("content-type", "")
     call = (Call if body else _interned_call)(
         client_name(request),

@@ -10,19 +10,16 @@ from http import HTTPStatus
 
 import h11
 
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
+from wavetank.programs.serve.handler import (
+    BadRequestError,
+    IncomingRequest,
+    ServerResponse,
+    error_response,
+)
 
 MAX_BODY_BYTES = 3 * 1024**2
 """Maximum size of a request body in bytes, the same as in a real API server."""
 MAX_HEADER_BYTES = 64 * 1024
-
-
-class BadRequestError(Exception):
-    """The request cannot be processed. ``answer`` is sent and the connection is closed."""
-
-    def __init__(self, answer: ServerResponse) -> None:
-        super().__init__(answer.code)
-        self.answer = answer
 
 
 class RequestParser:
