@@ -15,12 +15,11 @@ import zlib
 from base64 import b64encode
 from collections.abc import Callable
 from hashlib import sha1
-from importlib.util import find_spec
 from urllib.parse import parse_qsl
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
@@ -55,8 +54,7 @@ def upgrade_response(request: IncomingRequest) -> ServerResponse:
     if upgrade == "spdy/3.1":
         chosen = {"Upgrade": "SPDY/3.1", "X-Stream-Protocol-Version": _V4}
     elif upgrade == "websocket" and (_V4 in offered or _V5 in offered):
-        if find_spec("wsproto") is None:
-            raise BadInput("mock_exec needs wsproto, which is not installed: pip install wsproto")
+        require_package("mock_exec", "wsproto")
         key = (headers.get("sec-websocket-key", "") + _WEBSOCKET_GUID).encode()
         chosen = {
             "Upgrade": "websocket",

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from attrs import frozen
 
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.cluster.config import KubeConfig
@@ -112,9 +113,8 @@ def untested_field_lines(
     fields: Sequence[UntestedField], limit: int, title: str = "fields without a checked edit"
 ) -> Iterator[str]:
     """Yield a line for each resource and reason, with at most ``limit`` fields."""
-    groups: dict[tuple[str, str], list[str]] = {}
-    for each in sorted(fields, key=lambda each: each.field.count(".")):
-        groups.setdefault((each.resource, each.reason), []).append(each.field)
+    ordered = sorted(fields, key=lambda each: each.field.count("."))
+    groups = group_pairs(((each.resource, each.reason), each.field) for each in ordered)
     if groups:
         yield f"{title}:"
     for (resource, reason), names in groups.items():

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from wavetank.core.support.relations import reachable
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.served.fresh_start import kind_of_entry
 from wavetank.invariants.statements import Symptom, facts_of, symptom_of
@@ -158,17 +159,15 @@ class RunObjects:
 
     def owner_of(self, name: str) -> str:
         """Return the sample that an object is or descends from, or ""."""
-        pending, seen = [name], set()
-        while pending:
-            if (name := pending.pop()) in self.samples:
-                return name
-            if name in self._children and name not in seen:
-                seen.add(name)
-                meta = self._children[name].metadata
-                for owner in meta.owner_references:
-                    keys = (owner.name, f"{meta.namespace}/{owner.name}")
-                    pending += (f"{owner.kind} {key}" for key in keys)
-        return ""
+        return next((each for each in reachable([name], self._owners) if each in self.samples), "")
+
+    def _owners(self, name: str) -> Iterator[str]:
+        """Yield the names that a child's owners may have, at cluster scope or in its namespace."""
+        if name in self._children:
+            meta = self._children[name].metadata
+            for owner in meta.owner_references:
+                yield f"{owner.kind} {owner.name}"
+                yield f"{owner.kind} {meta.namespace}/{owner.name}"
 
     def samples_behind(
         self, invariant: str, symptom: Symptom, operation: UserOperation

@@ -21,7 +21,7 @@ from wavetank.manifests.inventory.required_configuration import with_placeholder
 from wavetank.manifests.repository.required_values import ValuesFiles, render_with_placeholders
 from wavetank.model.api.config import Secret
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.meta import ObjectMeta, key_of, with_annotation
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import service_account_user
 from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
@@ -168,8 +168,7 @@ def _with_manager_annotations(objects: Sequence[Any], choice: str) -> tuple[Any,
         if not (is_workload or (choice == "none" and obj.kind.endswith("RoleBinding"))):
             return obj
         value = (container or "true") if is_workload and obj.metadata.name == name else "false"
-        annotations = obj.metadata.annotations.set(MANAGER_ANNOTATION, value)
-        return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
+        return with_annotation(obj, MANAGER_ANNOTATION, value)
 
     return tuple(map(annotated, objects))
 

@@ -16,12 +16,12 @@ from wavetank.model.api.node import Node
 from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS
 from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 NODE_CAPACITY = {"cpu": 64_000, "memory": 512 * GIB, "ephemeral-storage": 1024 * GIB}
 EXTENDED_RESOURCE_AMOUNT = 64
 """The amount of each extended resource, such as a GPU, that a custom resource asks for."""
 
-_HOSTNAME_LABEL = "kubernetes.io/hostname"
 _RESOURCE_FIELD = re.compile("limits|requests|resource|accelerator|gpu|device", re.IGNORECASE)
 _EXTENDED_RESOURCE = re.compile(r"[a-z0-9][-.a-z0-9]*/[A-Za-z0-9][-.\w]*")
 _OBJECT_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,61}[a-z0-9])?")
@@ -53,7 +53,7 @@ def with_node_names_of_samples(config: KubeConfig) -> KubeConfig:
     def renamed(node: Node) -> Node:
         if node.metadata.name in wanted or (name := next(missing, None)) is None:
             return node
-        labels, status = node.metadata.labels.set(_HOSTNAME_LABEL, name), node.status
+        labels, status = node.metadata.labels.set(HOSTNAME_LABEL, name), node.status
         addresses = tuple(
             each.set("address", name) if each["type"] == "Hostname" else each
             for each in status.rest["addresses"]

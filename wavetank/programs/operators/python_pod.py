@@ -13,8 +13,9 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.machines.environment import expand_references
 from wavetank.programs.operators.manager import manager_in_config, operator_user
-from wavetank.programs.operators.process.container import ManagerContainer, expand_variables
+from wavetank.programs.operators.process.container import ManagerContainer
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.sandbox.network import HOST, PORT
 
@@ -71,7 +72,7 @@ def pod_settings(program: OperatorProgram, config: KubeConfig, plane: ControlPla
     variables.setdefault("HOSTNAME", pod["metadata"]["name"])
     if has_token or _is_in_source(folder.absolute(), _OFFICIAL_CLIENT_USE):
         variables |= address
-    line = expand_variables(" ".join((*spec.get("command", ()), *spec.get("args", ()))), variables)
+    line = expand_references(" ".join((*spec.get("command", ()), *spec.get("args", ()))), variables)
     watched, everywhere = _NAMESPACE_OPTION.findall(line), _list_permissions(config, "")
     is_unknown = not (watched or any(everywhere) or _KOPF_COMMAND.search(line))
     if is_unknown and any(_list_permissions(config, manager.namespace)):

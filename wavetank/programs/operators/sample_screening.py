@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_pairs
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRun
@@ -141,8 +142,6 @@ class SampleScreening:
 
 def unusable_samples_error(skipped: Sequence[SkippedSample]) -> BadInput:
     """Return the error for a hunt that has no sample left. It names each reason once."""
-    names: dict[str, list[str]] = {}
-    for each in skipped:
-        names.setdefault(each.reason, []).append(each.name)
+    names = group_pairs((each.reason, each.name) for each in skipped)
     lines = "".join(f"\n  {', '.join(some)}: {reason}" for reason, some in names.items())
     return BadInput(f"no sample can be tested:{lines}")

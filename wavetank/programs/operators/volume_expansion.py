@@ -9,10 +9,11 @@ from attrs import evolve
 
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.programs.serve.faults import MERGE_PATCH, OTHER_CLIENT
+from wavetank.programs.serve.faults import OTHER_CLIENT
 from wavetank.programs.serve.session import Session
 
 

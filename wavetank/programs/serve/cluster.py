@@ -23,7 +23,6 @@ from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.extras import require_package
 from wavetank.core.traces.trace_file import dump_trace, read_trace
 from wavetank.model.api.feature_gates import parse_gate_settings
-from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.complete_cluster import OPTIONAL_PLUGINS
 from wavetank.model.apiserver.rendering import HttpResponse
@@ -59,7 +58,6 @@ from wavetank.report.output_file import write_atomically
 if TYPE_CHECKING:
     from wavetank.programs.serve.server import SessionServer
 
-DEFAULT_NAMESPACES = SYSTEM_NAMESPACES
 
 MAX_FAULTS = 10_000
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.support.extras import require_package
 
 
 def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
@@ -19,10 +20,9 @@ def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
 
     The CA's key is discarded. Raises ``BadInput`` if trustme is not installed.
     """
-    try:
-        import trustme  # slow to import, and plain HTTP does not need it
-    except ModuleNotFoundError:
-        raise BadInput("--tls needs trustme, which is not installed: pip install trustme") from None
+    require_package("--tls", "trustme")
+    import trustme
+
     authority = trustme.CA(organization_name="wavetank")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("127.0.0.1", "localhost", *names).configure_cert(context)

@@ -17,6 +17,7 @@ from wavetank.core.support.script_words import Notation, standard_word, stored_w
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.apiserver.options import bool_query_param, parse_query
+from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.cluster.clients import (
     FAULT_RESPONSES,
@@ -49,7 +50,6 @@ from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
 OPERATOR_ONLY_FAULTS = ("killed", "elsewhere", "away")
 """Fault types that apply only to an operator whose process wavetank controls."""
 
-MERGE_PATCH = "application/merge-patch+json"
 
 OTHER_CLIENT = "another-client"
 """The name of the client whose write causes a conflict."""

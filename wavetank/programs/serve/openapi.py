@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
+from wavetank.core.support.relations import reachable
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE
@@ -73,11 +74,7 @@ def _field_schema(field: FieldSchema, ref_prefix: str) -> dict[str, Any]:
 def _collect_schemas(names: Iterable[str], ref_prefix: str) -> dict[str, dict[str, Any]]:
     """Return the schemas of the named structs and of all structs that they reference."""
     schemas: dict[str, dict[str, Any]] = {}
-    pending = list(names)
-    while pending:
-        name = pending.pop()
-        if _definition_name(name) in schemas:
-            continue
+    for name in reachable(names, _referenced_structs):
         fields = struct_fields(name)
         required = [key for key, field in fields.items() if field.required]
         schemas[_definition_name(name)] = {
@@ -85,9 +82,12 @@ def _collect_schemas(names: Iterable[str], ref_prefix: str) -> dict[str, dict[st
             "properties": {key: _field_schema(field, ref_prefix) for key, field in fields.items()},
             **({"required": required} if required else {}),
         }
-        types = (field.type.lstrip("[]{}") for field in fields.values())
-        pending.extend(each for each in types if "/" in each)
     return schemas
+
+
+def _referenced_structs(name: str) -> Iterable[str]:
+    types = (field.type.lstrip("[]{}") for field in struct_fields(name).values())
+    return (each for each in types if "/" in each)
 
 
 PATCH_MEDIA_TYPES = (

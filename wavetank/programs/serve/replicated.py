@@ -23,8 +23,9 @@ from wavetank.model.etcd.quiescence import Replicate, replicate_until_quiescent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.group.clocks import TimeOut
+from wavetank.model.raft.group.compound_actions import current_leader_id
 from wavetank.model.raft.group.crashes import Crash, Restart
-from wavetank.model.raft.node import Role
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import Index, MemberId, ProcessName
 from wavetank.programs.serve.session import Session
 
@@ -54,8 +55,8 @@ class ReplicatedSession(Session):
 
     def answered(self, call: Call) -> Iterator[Observation]:
         """Run a request until etcd responds or the API server times out; yield the observations."""
-        leader = self._leader() if self.loses_leader else None
-        if leader is None:
+        leader = current_leader_id(self._etcd.group) if self.loses_leader else NO_MEMBER
+        if leader == NO_MEMBER:
             yield from self.act(call)
             yield from self._awaited()
             return
@@ -90,13 +91,6 @@ class ReplicatedSession(Session):
         state: Any = self.run.state
         etcd: EtcdState = state.etcd
         return etcd
-
-    def _leader(self) -> MemberId | None:
-        """Return the current etcd leader, or None if there is none."""
-        group = self._etcd.group
-        nodes = {member: group.node(member) for member in group.ids}
-        leading = (member for member, node in nodes.items() if node and node.role is Role.LEADER)
-        return next(leading, None)
 
     def _connect_to(self, survivor: MemberId) -> None:
         """Connect the API servers to a surviving member, where the request will time out."""

@@ -13,6 +13,7 @@ from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.machines.environment import expand_references
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.manager import manager_in_config, operator_user
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
@@ -20,7 +21,6 @@ from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.container import (
     ManagerContainer,
     arguments_after_command,
-    expand_variables,
 )
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.process.pod import volume_path
@@ -230,7 +230,8 @@ def test_the_command_replaces_the_program_and_its_own_flags_win(container, comma
 
 def test_variable_references_expand_as_in_the_kubelet():
     assert (
-        expand_variables("$(A) $$(A) $(B) $A $$$(A)", {"A": "$(A)1"}) == "$(A)1 $(A) $(B) $A $$(A)1"
+        expand_references("$(A) $$(A) $(B) $A $$$(A)", {"A": "$(A)1"})
+        == "$(A)1 $(A) $(B) $A $$(A)1"
     )
 
 

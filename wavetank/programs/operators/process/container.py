@@ -16,21 +16,14 @@ from typing import Any
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.environment import expand_references
 
 FileContents = dict[str, bytes]
 """File contents by relative path."""
 
-_VARIABLE_REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")
 _SUBSCRIPTED_FIELD_PATH = re.compile(r"metadata\.(labels|annotations)\['(.*)']")
 _INTERPRETER = re.compile(r"(python|node|java|ruby|dotnet|kopf|tini|dumb-init|env|uv)[\d.]*")
 _SHELL = re.compile(r"(ba|da|a)?sh")
-
-
-def expand_variables(text: str, variables: Mapping[str, str]) -> str:
-    """Replace ``$(NAME)`` if it is defined, and ``$$`` by ``$``."""
-    return _VARIABLE_REFERENCE.sub(
-        lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text
-    )
 
 
 def arguments_after_command(container: Mapping[str, Any], command: Sequence[str]) -> list[str]:
@@ -96,7 +89,7 @@ class ManagerContainer:
             if value is None and each.get("valueFrom"):
                 value = self._value(each["valueFrom"])
             elif value is None:
-                value = expand_variables(each.get("value", ""), found)
+                value = expand_references(each.get("value", ""), found)
             if value is not None:
                 found[name] = value
         return found
@@ -104,7 +97,9 @@ class ManagerContainer:
     def mounts(self, variables: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:
         """Yield the path, the volume's name and the path within the volume for each mount."""
         for each in self._container.get("volumeMounts", ()):
-            within = each.get("subPath") or expand_variables(each.get("subPathExpr", ""), variables)
+            within = each.get("subPath") or expand_references(
+                each.get("subPathExpr", ""), variables
+            )
             yield each["mountPath"], each["name"], within
 
     def files(self, volume_name: str) -> FileContents:

@@ -19,13 +19,13 @@ from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.clients import Call
+from wavetank.model.machines.environment import expand_references
 from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.process import certificates
 from wavetank.programs.operators.process.container import (
     FileContents,
     ManagerContainer,
     arguments_after_command,
-    expand_variables,
     flag_name,
 )
 from wavetank.programs.operators.process.proxy import attach_proxy
@@ -124,7 +124,7 @@ class OperatorPod:
         if self._manager is not None:
             variables = container.variables(os.environ)
             words = arguments_after_command(self._manager.container, self._command)
-            arguments = [expand_variables(word, variables) for word in words]
+            arguments = [expand_references(word, variables) for word in words]
         if is_first:
             self._mount(container, variables)
         if is_first and self.namespaces.is_isolated:
