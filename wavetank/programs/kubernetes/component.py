@@ -119,8 +119,7 @@ class RealComponent:
         """Start the program, and let it list what it watches."""
         self._refuse_in_tree_storage()
         self.process.start(now - START_SECONDS)
-        self.is_stirred = True
-        self.wait_until_idle()
+        self.await_reaction()
         for left in reversed(range(round(START_SECONDS / START_STEP))):
             self.move_clock(now - left * START_STEP)
 
@@ -166,8 +165,7 @@ class RealComponent:
         """Send the watch events that the program may see now, and wait for its reaction."""
         self._refuse_in_tree_storage()
         if self.informers.deliver(self._current()):
-            self.is_stirred = True
-            self.wait_until_idle()
+            self.await_reaction()
 
     def respond(self, number: int, response: Response) -> None:
         """Send the response to a pending request, and wait for the program's reaction."""
@@ -180,6 +178,10 @@ class RealComponent:
         answer = handle_request(RequestBackend(self._current(), lambda call: http), request)
         assert isinstance(answer, ServerResponse)
         talk.answer(evolve(answer, headers=()))  # with Retry-After, client-go would hide a failure
+        self.await_reaction()
+
+    def await_reaction(self) -> None:
+        """Wait until the program has handled news, after which it may have set short timers."""
         self.is_stirred = True
         self.wait_until_idle()
 

@@ -309,8 +309,7 @@ class _ConfirmationRunner:
     ) -> tuple[str, ...]:
         for step in self._claim.steps:
             actor.take(step)
-        run.not_started.clear()
-        run.start_programs()
+        run.start_all_programs()
         if self._claim.invariant is None:
             actor.pass_time(OUTCOME_SETTLE_SECONDS, is_fair=True)
         if is_liveness and not run.findings:

@@ -118,14 +118,14 @@ def replay_on_machine(
                 if control:
                     run.work()
                 if span.stop > span.start + 1:  # the rule may wait for the programs
-                    _start_all_programs(run)
+                    run.start_all_programs()
                 turns.update(execution.run)
                 if control is not ControlRunMode.OPERATIONS or call.rule in needed:
                     repeat_call_if_enabled(machine, call, bundles)
                 position = span.stop
             for step in steps[position : record.stop]:
                 actor.take(step)
-            _start_all_programs(run)
+            run.start_all_programs()
             run.work()
             if trace.invariant == "teardown":
                 turns.update(execution.run)
@@ -143,8 +143,3 @@ def replay_on_machine(
         return run_in_hypothesis_test(enact)
     except InvalidScript as error:
         raise CannotJudge(f"{record.name} cannot repeat the trace: {error}") from None
-
-
-def _start_all_programs(run: TurnBasedRealRun) -> None:
-    run.not_started.clear()
-    run.start_programs()

@@ -7,7 +7,6 @@ from fnmatch import fnmatchcase
 from wavetank.model.apiserver.requests import Patch
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, CatchUp, Send
 from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun
-from wavetank.search.generation.clusters import GeneratedCluster
 from wavetank.search.scenarios.player import MAX_WORK_STEPS, ScenarioPlayer
 
 STEPS_PER_COMPONENT = 300
@@ -18,9 +17,6 @@ class RealScenarioPlayer(ScenarioPlayer):
     """A player whose run has real components. It cannot be forked."""
 
     run: RealRun
-
-    def __init__(self, run: RealRun, cluster: GeneratedCluster) -> None:
-        super().__init__(run, cluster)
 
     def _settle(self) -> None:
         self._steps_left = MAX_WORK_STEPS + STEPS_PER_COMPONENT * len(self.run.components)

@@ -33,8 +33,7 @@ def run_recovery_phase(run: RealRun) -> tuple[Finding, ...]:
     Raises :class:`CannotJudge` if the verdict needs time that the programs did not see.
     """
     run.recovery_began = len(run.actions)
-    run.not_started.clear()
-    run.start_programs()
+    run.start_all_programs()
     run.work()
     began, bounds, stable = run.state.clock, run.checker.bounds(run.state), 0
     while bounds and not run.findings:

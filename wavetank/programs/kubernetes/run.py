@@ -248,6 +248,11 @@ class RealRun(Run[ControlPlane]):
                     component.start(self._time_of(name))
                     self.why_real_time = component.process.clock.why_not
 
+    def start_all_programs(self) -> None:
+        """Also start the programs that were held back by ``not_started``."""
+        self.not_started.clear()
+        self.start_programs()
+
     def _mirror(self, action: Action) -> None:
         before, plane, observed = self._mirrored, self.state, self.observed
         self._mirrored = plane
@@ -285,8 +290,7 @@ class RealRun(Run[ControlPlane]):
 
     def _relist(self, component: RealComponent, kind: str) -> None:
         if component.informers.expire(self.state, kind):
-            component.is_stirred = True
-            component.wait_until_idle()
+            component.await_reaction()
             for _ in range(round(RELIST_SECONDS / RELIST_STEP)):
                 if component.informers.is_watching(kind) or not component.is_running:
                     return

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from functools import lru_cache
+from math import inf
 from typing import Any
 
 from attrs import evolve
@@ -107,6 +108,9 @@ class OperatorCluster(RunRecords):
     - ``selected``: the names of the invariants that count, or None for all.
     - ``usual_rejections``: the requests that are rejected in every run, and so spoil none.
     """
+
+    max_digested_steps = inf
+    """The length above which a trace gets no state digests."""
 
     def __init__(
         self, config: Any, fate: FaultSchedule, clock: Callable[[], float], quiet_period: float
@@ -387,10 +391,6 @@ class OperatorCluster(RunRecords):
         found = self.session.run.findings
         return next(each.evidence for each in found if each.invariant.name == invariant)
 
-    @property
-    def _is_worth_digests(self) -> bool:
-        return True
-
     def trace(self, invariant: str) -> Trace:
         """Return the trace up to the violation of ``invariant``."""
         for each in self.session.broken:
@@ -398,4 +398,6 @@ class OperatorCluster(RunRecords):
                 return each.trace
         run = Run.resume(self.session.run)
         run.set_outcome(each for each in run.findings if each.invariant.name == invariant)
-        return build_trace(run, None, "operator", None, digested=self._is_worth_digests)
+        return build_trace(
+            run, None, "operator", None, digested=self.session.steps <= self.max_digested_steps
+        )

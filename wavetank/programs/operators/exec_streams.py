@@ -12,6 +12,7 @@ import json
 import re
 import struct
 import zlib
+from abc import ABC, abstractmethod
 from base64 import b64encode
 from collections.abc import Callable
 from hashlib import sha1
@@ -80,7 +81,7 @@ def open_exec_stream(
     stream.begin()
 
 
-class _ExecStream(ServerConnection):
+class _ExecStream(ServerConnection, ABC):
     """One command on an upgraded connection. Subclasses have the framing."""
 
     def __init__(
@@ -99,15 +100,17 @@ class _ExecStream(ServerConnection):
         self._channels = [ERROR, *(number for name, number in names.items() if name in on)]
         self._stdin, self._has_run = b"", False
 
+    @abstractmethod
     def begin(self) -> None:
         """Prepare to receive frames."""
-        raise NotImplementedError
 
+    @abstractmethod
     def _emit(self, channel: int, data: bytes) -> None:
-        raise NotImplementedError
+        """Send data on a channel."""
 
+    @abstractmethod
     def _say_goodbye(self) -> None:
-        raise NotImplementedError
+        """Tell the client that all output has been sent."""
 
     def _take_input(self, data: bytes = b"", *, is_last: bool = False) -> None:
         self._stdin += data

@@ -79,16 +79,6 @@ RESYNC_GRACE_S = 900
 """Extra simulated seconds in which an operator may repair a wrong final state."""
 
 
-class RevisableOracle(FinalStateOracle):
-    """An oracle whose fault-free runs can be made again."""
-
-    def forget(self, operations: Operations, only: OperatorRun | None = None) -> None:
-        """Drop the fault-free run of these operations, unless it is another than ``only``."""
-        reference = self._references.get(operations)
-        if reference is not None and (only is None or reference.outcome is only):
-            del self._references[operations]
-
-
 class OperatorHunt:
     """A search for bugs in one operator.
 
@@ -101,7 +91,7 @@ class OperatorHunt:
     - ``on_first_run``: called with the first run, before it is judged.
     """
 
-    oracle_type = RevisableOracle
+    oracle_type = FinalStateOracle
 
     def __init__(
         self,

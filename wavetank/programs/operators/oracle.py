@@ -135,6 +135,14 @@ class FinalStateOracle:
             self._judge_alone(plan, outcome)
         return self._references[plan.operations].outcome
 
+    def forget(
+        self, operations: tuple[UserOperation, ...], only: OperatorRun | None = None
+    ) -> None:
+        """Drop the fault-free run of these operations, unless it is another than ``only``."""
+        reference = self._references.get(operations)
+        if reference is not None and (only is None or reference.outcome is only):
+            del self._references[operations]
+
     def can_judge(self, outcome: OperatorRun) -> bool:
         """Return False if the operator may be waiting for something that it cannot reach.
 

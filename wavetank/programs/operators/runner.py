@@ -29,15 +29,12 @@ from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import pod_settings
 from wavetank.programs.operators.request_text import READ_CREDENTIALS, describe_failed_attempts
 from wavetank.programs.operators.service_account import SERVICE_ACCOUNT_DIR, SERVICE_ACCOUNT_NOTE
-from wavetank.programs.operators.simulation import OperatorSimulation
+from wavetank.programs.operators.simulation import RESTART_DELAY_S, OperatorSimulation
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest
 from wavetank.programs.serve.wire import BadRequestError
-
-RESTART_DELAY_S = 10.0
-"""Seconds before an operator that exited on its own is restarted."""
 
 MAX_WARNINGS = 200
 """Maximum number of operator warnings that are kept."""

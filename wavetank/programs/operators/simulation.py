@@ -52,6 +52,9 @@ IDLE_HEARTBEAT_S = 30.0
 """Seconds by which work may be delayed in an idle cluster, where only heartbeats are due."""
 RETRY_INTERVAL_S = 5.0
 """Seconds before a user retries a request that got a 409."""
+
+RESTART_DELAY_S = 10.0
+"""Seconds before an operator that exited on its own is restarted."""
 MAX_USER_REQUEST_ATTEMPTS = 60
 """Number of times a user sends one request before the faults stop, and again afterwards."""
 STALE_CACHE_AFTER_S = (35.0, 65.0)

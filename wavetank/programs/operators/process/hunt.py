@@ -20,10 +20,10 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.causes import violation_causes
 from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS, OperatorCluster
 from wavetank.programs.operators.findings import FINAL_STATE_INVARIANT as FINAL_STATE_INVARIANT
-from wavetank.programs.operators.hunt import OperatorHunt, PlanWithFaults, RevisableOracle
+from wavetank.programs.operators.hunt import OperatorHunt, PlanWithFaults
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import RESTART_OPERATION, wait_operation
-from wavetank.programs.operators.oracle import absent_entries
+from wavetank.programs.operators.oracle import FinalStateOracle, absent_entries
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.process_run import ProcessRun, WaitTimeouts
 from wavetank.programs.operators.process.runner import ProcessRunner
@@ -70,7 +70,7 @@ class ReproductionRate:
         return f"{self.violated} of {self.runs}"
 
 
-class _ProcessOracle(RevisableOracle):
+class _ProcessOracle(FinalStateOracle):
     """An oracle whose expectations can be read during a run."""
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
@@ -141,9 +141,9 @@ class ProcessHunt(OperatorHunt):
         self.idle, self.has_idled, self._is_on_schedule = idle, False, False
         self.patience, self.limit = patience, limit or max(MIN_WAIT_TIMEOUT_S, 4 * patience)
         waiting = WaitTimeouts(MIN_QUIET_PERIOD_S, patience, self.limit, lambda cluster: True)
-        self._process = ProcessRunner(command, waiting, old_command)
+        self.process = ProcessRunner(command, waiting, old_command)
         super().__init__(
-            self._process,
+            self.process,
             config,
             without,
             user=user,
@@ -165,7 +165,7 @@ class ProcessHunt(OperatorHunt):
     @property
     def why_real_time(self) -> str:
         """Why the operator's clock is not simulated, or "" if it is."""
-        return self._process.why_real_time
+        return self.process.why_real_time
 
     def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
         """Yield the plans. On simulated time, the second one ends with a long idle period."""
@@ -175,11 +175,6 @@ class ProcessHunt(OperatorHunt):
             self.has_idled = True
             yield evolve(first[0], operations=(*first[0].operations, wait_operation(self.idle))), ()
         yield from attempts
-
-    @property
-    def process(self) -> ProcessRunner:
-        """The runner of the command."""
-        return self._process
 
     @contextmanager
     def in_phase(self, phase: str) -> Iterator[None]:
@@ -197,7 +192,7 @@ class ProcessHunt(OperatorHunt):
     ) -> OperatorRun:
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
         self.on_run(self._phase)
-        self._process.waiting = evolve(
+        self.process.waiting = evolve(
             self._waiting(plan.operations, is_reference=config is not None),
             is_thorough=self._phase == "confirming",
             is_on_schedule=self._is_on_schedule,
@@ -212,7 +207,7 @@ class ProcessHunt(OperatorHunt):
     def _waiting(self, operations: Operations, *, is_reference: bool) -> WaitTimeouts:
         expected = self._oracle.expected(operations)
         is_confirming = self._phase == "confirming"
-        quiet = max(MIN_QUIET_PERIOD_S, 1.5 * self._process.longest_pause)
+        quiet = max(MIN_QUIET_PERIOD_S, 1.5 * self.process.longest_pause)
         short = min(max(SHORT_IDLE_TIMEOUT_S, 2 * quiet), self.patience)
         is_first = not self.runs or self._is_judging_samples
         if is_confirming or is_first:  # the first run measures the operator's pauses

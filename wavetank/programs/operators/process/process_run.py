@@ -33,6 +33,7 @@ from wavetank.programs.operators.process.stopwatch import Stopwatch
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks
 from wavetank.programs.operators.simulation import (
     NETWORK_LATENCY_S,
+    RESTART_DELAY_S,
     OperatorSimulation,
 )
 from wavetank.programs.operators.user_operations import UserOperation
@@ -45,8 +46,6 @@ from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, Wat
 from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
 from wavetank.programs.serve.protobuf import ProtobufDecodeError, decode_protobuf
 
-RESTART_DELAY_S = 10.0
-"""Simulated seconds before an operator that exited on its own is restarted."""
 MAX_EXITS = 5
 """Number of exits after the faults have stopped at which the operator stays down."""
 MAX_DIGESTED_STEPS = 500
@@ -94,6 +93,8 @@ class ProcessRun(OperatorSimulation, ABC):
     - ``exits``: one reason, with the end of the log, for each time it exited on its own.
     - ``connection``, ``ending``: see ``states.py``.
     """
+
+    max_digested_steps = MAX_DIGESTED_STEPS
 
     def __init__(
         self,
@@ -144,10 +145,6 @@ class ProcessRun(OperatorSimulation, ABC):
         """Check the final state, unless the operator had no time to reach it."""
         if not self.is_cut_short or self.ending is Ending.HOT_LOOP:
             super().judge(undisturbed)
-
-    @property
-    def _is_worth_digests(self) -> bool:
-        return self.session.steps <= MAX_DIGESTED_STEPS
 
     # -- Time -------------------------------------------------------------------------------------
 
