@@ -98,6 +98,7 @@ class RunRecords:
         self.writes: list[float] = []
         self.crash_points: list[tuple[str, int]] = []
         self.last_effect: float | None = None
+        self.errors: list[str] = []
         self.last_exception: Symptom | None = None
         self.refused: dict[str, float] = {}
         self.start_up_objects: set[str] = set()
@@ -145,6 +146,7 @@ class RunRecords:
         """Record an exception of the operator: its description, type and place in the source."""
         self.last_exception = Symptom(exception=exception, location=location)
         self._raised.setdefault(self.last_exception, []).append(self.clock())
+        self.errors.append(error)
         self.tell(f"the operator raises {error}")
 
     def note_refusal(self, attempt: str) -> None:

@@ -33,8 +33,7 @@ from wavetank.programs.operators.simulation import RESTART_DELAY_S, OperatorSimu
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
-from wavetank.programs.serve.handler import IncomingRequest
-from wavetank.programs.serve.wire import BadRequestError
+from wavetank.programs.serve.handler import BadRequestError, IncomingRequest
 
 MAX_WARNINGS = 200
 """Maximum number of operator warnings that are kept."""

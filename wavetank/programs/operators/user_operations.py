@@ -23,6 +23,7 @@ from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.patch import MERGE_PATCH as MERGE_PATCH
 from wavetank.model.apiserver.patch import apply_merge_patch
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.spec_edits import (
@@ -32,7 +33,6 @@ from wavetank.programs.operators.spec_edits import (
     without_indexes,
 )
 from wavetank.programs.serve.discovery import collection_path, served_kinds
-from wavetank.programs.serve.faults import MERGE_PATCH as MERGE_PATCH
 
 MAX_EDIT_SCENARIOS = 6
 """Number of edits that are tested first. The others are minor scenarios."""

@@ -12,9 +12,8 @@ from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
 from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
-from wavetank.programs.serve.handler import IncomingRequest, error_response
+from wavetank.programs.serve.handler import BadRequestError, IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
-from wavetank.programs.serve.wire import BadRequestError
 
 RequestHandler = Callable[[ServerConnection, IncomingRequest], None]
 

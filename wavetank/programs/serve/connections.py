@@ -13,13 +13,13 @@ from time import monotonic
 from typing import Protocol
 
 from wavetank.programs.serve.handler import (
+    BadRequestError,
     IncomingRequest,
     ServerResponse,
     WatchStream,
     error_response,
 )
 from wavetank.programs.serve.wire import (
-    BadRequestError,
     RequestParser,
     encode_chunk,
     encode_response,

@@ -21,7 +21,7 @@ def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
     The CA's key is discarded. Raises ``BadInput`` if trustme is not installed.
     """
     require_package("--tls", "trustme")
-    import trustme
+    import trustme  # slow to import, and plain HTTP does not need it
 
     authority = trustme.CA(organization_name="wavetank")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

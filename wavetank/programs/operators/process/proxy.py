@@ -16,9 +16,13 @@ from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.listener import HttpListener
 from wavetank.programs.processes.tls import OptionalTls
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
+from wavetank.programs.serve.handler import (
+    BadRequestError,
+    IncomingRequest,
+    ServerResponse,
+    error_response,
+)
 from wavetank.programs.serve.server import HOST
-from wavetank.programs.serve.wire import BadRequestError
 
 _CA_BUNDLE_ENV_VARS = (
     "SSL_CERT_FILE",
