@@ -11,7 +11,10 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.api.codec import decode
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.times import parse_time
+from wavetank.model.apiserver import scaling
 from wavetank.report.kubectl.ages import format_age, format_duration
 
 ObjectJson = Mapping[str, Any]
@@ -60,20 +63,9 @@ def format_selector(said: Any) -> str:
     """Format the label selector ``said``, as in ``app=web,tier in (a,b)``."""
     if not said:
         return NONE
-    if "matchLabels" not in said and "matchExpressions" not in said:
-        return ",".join(f"{key}={value}" for key, value in sorted(said.items()))
-    labels = said.get("matchLabels") or {}
-    requirements = [f"{key}={value}" for key, value in sorted(labels.items())]
-    for each in said.get("matchExpressions") or ():
-        key, values = each["key"], ",".join(each.get("values") or ())
-        match each["operator"]:
-            case "Exists":
-                requirements.append(key)
-            case "DoesNotExist":
-                requirements.append(f"!{key}")
-            case operator:
-                requirements.append(f"{key} {operator.lower()} ({values})")
-    return ",".join(requirements) or NONE
+    is_labels = "matchLabels" not in said and "matchExpressions" not in said
+    selector = decode(LabelSelector, {"matchLabels": said} if is_labels else said)
+    return scaling.format_selector(selector) or NONE
 
 
 def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
