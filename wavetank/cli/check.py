@@ -68,6 +68,7 @@ from wavetank.cli.options import (
     restrictions_from_options,
     trace_folder_of,
     warn,
+    warn_each,
     warn_if_unsaved,
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
@@ -249,8 +250,7 @@ def run(options: argparse.Namespace) -> int:
             timelines=options.timelines,
             questions=options.questions,
         )
-    for message in dict.fromkeys(each.message for each in checked.invalid):
-        warn(message)
+    warn_each(dict.fromkeys(each.message for each in checked.invalid))
     has_more = checked.manifests.objects or checked.causes or checked.skipped
     if (
         checked.invalid
@@ -304,8 +304,7 @@ def _apply_acceptances(
 ) -> CheckResult:
     """Apply all acceptances. Warn of unknown ids, and print what each ``--accept`` matched."""
     written = (*configured, *annotated_acceptances(checked.manifests))
-    for message in dict.fromkeys(describe_unknown_ids(written, checked.causes)):
-        warn(message)
+    warn_each(dict.fromkeys(describe_unknown_ids(written, checked.causes)))
     if len(checked.environments) > 1 or checked.change:  # each has applied its own annotations
         written = tuple(configured)
     for text in flags:

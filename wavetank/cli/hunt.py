@@ -42,6 +42,7 @@ from wavetank.cli.options import (
     restrictions_from_options,
     trace_folder_of,
     warn,
+    warn_each,
     warn_of_unused_extensions,
 )
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
@@ -308,8 +309,7 @@ def _hunt_model(options: argparse.Namespace) -> int:
     request = HuntRequest.of(**arguments)
     if not model_entry_named(request.model.name).is_hunted:
         warn(f"the {request.model.name} model is not meant for hunts, and may give false alarms")
-    for remark in (*(() if is_quiet() else request.made_up), *request.left_out):
-        warn(remark)
+    warn_each((*(() if is_quiet() else request.made_up), *request.left_out))
     warn_of_unused_extensions(options, request.model)
     if options.corpus is not None:
         why = why_not_writable(options.corpus)

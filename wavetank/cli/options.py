@@ -362,6 +362,12 @@ def warn(text: str) -> None:
     print(f"wavetank: {escape_output(text)}", file=sys.stderr)
 
 
+def warn_each(texts: Iterable[str]) -> None:
+    """Call :func:`warn` with each text."""
+    for text in texts:
+        warn(text)
+
+
 def format_skipped(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:
     """Return lines that list what the simulation skipped, except the kinds in ``looked_at``."""
     lines = []

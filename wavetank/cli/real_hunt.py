@@ -14,7 +14,7 @@ from attrs import evolve
 from wavetank.cli.acceptance import known_findings_of, write_accepted
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.exit_codes import exit_code
-from wavetank.cli.options import reject_unsupported_options, trace_folder_of, warn
+from wavetank.cli.options import reject_unsupported_options, trace_folder_of, warn, warn_each
 from wavetank.cli.terminal import logged_status_line, print_lines, print_result
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.extras import require_package
@@ -152,8 +152,7 @@ def _build_real_hunt(
         raise BadInput(
             f"--components: no seed is about {components[0]}; give manifests that use it"
         )
-    for remark in request.left_out:
-        warn(remark)
+    warn_each(request.left_out)
     limits = options.timeout, options.runs, options.findings
     hunt = RealHuntRequest(releases, words, tuple(options.extensions), components, *limits)
     if request.invariant and all(map(is_always_checked, hunt.checker(request).invariants)):

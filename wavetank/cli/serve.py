@@ -23,6 +23,7 @@ from wavetank.cli.options import (
     parse_fault_kinds,
     trace_folder_of,
     warn,
+    warn_each,
 )
 from wavetank.cli.terminal import print_line, print_result
 from wavetank.core.support.errors import BadInput
@@ -267,8 +268,7 @@ def run(options: argparse.Namespace) -> int:
             if session is None
             else tuple(divergences_by_client(session.requests, cluster.requests))
         )
-    for each in (*notices, *differences):
-        warn(each)
+    warn_each((*notices, *differences))
     is_untested = False
     if coverage is not None:
         warn(str(coverage))

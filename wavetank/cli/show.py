@@ -18,6 +18,7 @@ from wavetank.cli.options import (
     restrictions_from_options,
     trace_folder_of,
     warn,
+    warn_each,
 )
 from wavetank.cli.terminal import is_verbose, print_line, print_result
 from wavetank.core.models import huntable_model_names, model_named
@@ -290,6 +291,5 @@ def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
     found = load_manifest_model(paths)
-    for remark in (*found.made_up, *found.left_out):
-        warn(remark)
+    warn_each((*found.made_up, *found.left_out))
     return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config

@@ -14,6 +14,7 @@ from typing import Any, Protocol
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_pairs
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
@@ -254,12 +255,12 @@ class GeneratedUser:
 
 
 def _child_deletions(children: Sequence[Any], config: KubeConfig) -> Operations:
-    by_kind: dict[str, list[UserOperation]] = {}
-    known = {row.name for row in served_kinds(_crds_in_config(config))}
-    for each in children:
-        if each.kind in known - _UNDELETED_CHILD_KINDS and not each.metadata.generate_name:
-            operation = evolve(_delete_operation(each, config), is_guess=True)
-            by_kind.setdefault(each.kind, []).append(operation)
+    deletable = {row.name for row in served_kinds(_crds_in_config(config))} - _UNDELETED_CHILD_KINDS
+    by_kind = group_pairs(
+        (each.kind, evolve(_delete_operation(each, config), is_guess=True))
+        for each in children
+        if each.kind in deletable and not each.metadata.generate_name
+    )
     return tuple(interleave(map(iter, by_kind.values())))
 
 
