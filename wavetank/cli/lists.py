@@ -9,11 +9,11 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import groupby
 from shutil import get_terminal_size
 from textwrap import shorten
-from typing import Any
+from typing import Any, TypeVar
 
 import attrs
 
@@ -57,6 +57,8 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.renamed import name_list_json_keys, present_name, released_name
 from wavetank.search.explore.bounds import action_labels, default_settings
+
+T = TypeVar("T")
 
 MODELS_EPILOG = """\
 examples:
@@ -122,16 +124,16 @@ def register_command(commands: Any) -> None:
 def list_models(options: argparse.Namespace) -> int:
     """List the models, including the user's own."""
     selected = [model_entry_named(name) for name in options.names or huntable_model_names()]
-    if options.format == "json":
-        return _print_json(map(_model_to_json, selected))
-    if is_quiet():
-        return _print_names(entry.name for entry in selected)
-    if options.names or is_verbose():
-        for entry in selected:
-            _print_entry(entry.name, _describe_model(entry))
-    else:
-        _print_model_overview(selected)
-    return _print_count(len(selected), "model", options)
+    return _print_listing(
+        options,
+        "model",
+        selected,
+        is_named=bool(options.names),
+        to_json=_model_to_json,
+        name_of=lambda entry: entry.name,
+        print_in_full=lambda entry: _print_entry(entry.name, _describe_model(entry)),
+        print_overview=_print_model_overview,
+    )
 
 
 def _model_to_json(entry: ModelEntry) -> dict[str, Any]:
@@ -206,25 +208,29 @@ def list_invariants(options: argparse.Namespace) -> int:
         known = {entry.invariant.name: entry for entry in selected}
         selected = [entry for entry in selected if _level_of(entry.invariant) in levels.values()]
         selected += [_lookup_invariant(name, known) for name in names]
-    if options.format == "json":
-        return _print_json(map(_invariant_to_json, selected))
-    if not names:  # JSON keeps the order of the released names
+    if not names and options.format != "json":  # JSON keeps the order of the released names
         groups = groupby(selected, lambda entry: component_path(entry.invariant))
         selected = [e for _, group in groups for e in sorted(group, key=lambda e: e.invariant.name)]
-    if is_quiet():
-        return _print_names(entry.invariant.name for entry in selected)
-    if names or is_verbose():
-        for entry in selected:
-            _print_entry(entry.invariant.name, _describe_invariant(entry))
-    else:
-        for path, group in groupby((each.invariant for each in selected), component_path):
-            print_line(f"{path}:", style="bold")
-            rows = [
-                (f"  {each.name}", _format_invariant_tags(each) + docstring_summary(each.doc))
-                for each in group
-            ]
-            _print_columns(rows)
-    return _print_count(len(selected), "invariant", options)
+    return _print_listing(
+        options,
+        "invariant",
+        selected,
+        is_named=bool(names),
+        to_json=_invariant_to_json,
+        name_of=lambda entry: entry.invariant.name,
+        print_in_full=lambda entry: _print_entry(entry.invariant.name, _describe_invariant(entry)),
+        print_overview=_print_invariant_overview,
+    )
+
+
+def _print_invariant_overview(entries: Sequence[InvariantEntry]) -> None:
+    for path, group in groupby((each.invariant for each in entries), component_path):
+        print_line(f"{path}:", style="bold")
+        rows = [
+            (f"  {each.name}", _format_invariant_tags(each) + docstring_summary(each.doc))
+            for each in group
+        ]
+        _print_columns(rows)
 
 
 def _level_of(invariant: Invariant) -> Level | None:
@@ -313,16 +319,20 @@ def list_defects(options: argparse.Namespace) -> int:
     if options.model is not None:
         model = model_named(options.model)
         selected = [defect for defect in selected if is_applicable_to(defect, model)]
-    if options.format == "json":
-        return _print_json(map(_defect_to_json, selected))
-    if is_quiet():
-        return _print_names(defect.id for defect in selected)
-    if options.names or is_verbose():
-        for defect in selected:
-            _print_entry(f"{defect.id} {defect.name}", _describe_defect(defect))
-    else:
-        _print_columns([(each.id, each.model, title_with_confirmation(each)) for each in selected])
-    return _print_count(len(selected), "defect", options)
+    return _print_listing(
+        options,
+        "defect",
+        selected,
+        is_named=bool(options.names),
+        to_json=_defect_to_json,
+        name_of=lambda defect: defect.id,
+        print_in_full=lambda each: _print_entry(f"{each.id} {each.name}", _describe_defect(each)),
+        print_overview=_print_defect_overview,
+    )
+
+
+def _print_defect_overview(defects: Sequence[Defect]) -> None:
+    _print_columns([(each.id, each.model, title_with_confirmation(each)) for each in defects])
 
 
 def _defect_to_json(defect: Defect) -> dict[str, Any]:
@@ -354,21 +364,32 @@ def _describe_defect(defect: Defect) -> dict[str, str]:
     }
 
 
-def _print_json(rows: Iterable[Mapping[str, Any]]) -> int:
-    print(json.dumps(list(rows), indent=2))
-    return 0
-
-
-def _print_names(names: Iterable[str]) -> int:
-    for name in names:
-        print_result(name)
-    return 0
-
-
-def _print_count(count: int, noun: str, options: argparse.Namespace) -> int:
+def _print_listing(
+    options: argparse.Namespace,
+    noun: str,
+    selected: Sequence[T],
+    *,
+    is_named: bool,
+    to_json: Callable[[T], Mapping[str, Any]],
+    name_of: Callable[[T], str],
+    print_in_full: Callable[[T], None],
+    print_overview: Callable[[Sequence[T]], None],
+) -> int:
+    """Print the entries as JSON, by name, in full or as an overview, and return the exit code."""
+    if options.format == "json":
+        print(json.dumps(list(map(to_json, selected)), indent=2))
+        return 0
+    if is_quiet():
+        for each in selected:
+            print_result(name_of(each))
+    elif is_named or is_verbose():
+        for each in selected:
+            print_in_full(each)
+    else:
+        print_overview(selected)
     if not options.names:
         hint = "" if is_verbose() else f"; show one in full with `wavetank {noun}s NAME`"
-        print_line(f"{format_count(count, noun)}{hint}")
+        print_line(f"{format_count(len(selected), noun)}{hint}")
     return 0
 
 
