@@ -10,7 +10,7 @@ from wavetank.model.api.batch import CronJob, Job, JobTemplate
 from wavetank.model.api.codec import decode, encode, with_explicit_defaults
 from wavetank.model.api.devices import CLAIM_KINDS
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.meta import ObjectMeta, key_of, with_annotation
+from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.service import Service
@@ -168,7 +168,8 @@ def _with_job_tracking_annotation(obj: Any) -> Any:
         )
     if not isinstance(obj, Job | JobTemplate):
         return obj
-    return with_annotation(obj, JOB_TRACKING_FINALIZER, "")
+    annotations = obj.metadata.annotations.set(JOB_TRACKING_FINALIZER, "")
+    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
 
 
 def _with_cluster_ip(obj: Any, services: list[str]) -> Any:
