@@ -49,6 +49,8 @@ from wavetank.cli.check_report import (
     print_report,
 )
 from wavetank.cli.check_settings import read_settings
+from wavetank.cli.command_parser import add_command
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
     add_extension_option,
@@ -66,13 +68,13 @@ from wavetank.cli.options import (
     restrictions_from_options,
     trace_folder_of,
     warn,
+    warn_each,
     warn_if_unsaved,
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.jobs import usable_cores
 from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
@@ -113,11 +115,7 @@ _TEST_READS_ALL = (
 
 def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
-        "check",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
+    parser = add_command(commands, "check", run, epilog=EPILOG)
     add = parser.add_argument
     add(
         "paths",
@@ -208,7 +206,6 @@ def register_command(commands: Any) -> None:
         help="Write test_SERVICE.py, with a pytest machine for each question about this Service",
     )
     add_acceptance_options(parser, "ID[=OBJECT]")
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
@@ -228,7 +225,6 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput("--write-test: a test cannot read standard input; save it to a file")
     settings, not_in_effect = read_settings(options)
     fail_on = FAIL_ON_LEVELS[options.fail_on or settings.fail_on or "error"]
-    load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
     _write_summary(options.summary, "### wavetank: the check did not finish; see its log")
     budget = budget_from_options(options, None)
@@ -243,7 +239,7 @@ def run(options: argparse.Namespace) -> int:
             seed=options.seed,
             conditions=conditions,
             on_progress=progress.report,
-            jobs=options.jobs or _default_jobs(),
+            jobs=options.jobs or min(usable_cores(), MAX_DEFAULT_JOBS),
             all_traces=options.save_all or html is not None,
             upgrade_from=options.upgrade_from,
             apply_with=options.apply_with,
@@ -254,8 +250,7 @@ def run(options: argparse.Namespace) -> int:
             timelines=options.timelines,
             questions=options.questions,
         )
-    for message in dict.fromkeys(each.message for each in checked.invalid):
-        print(escape_control_sequences(f"wavetank: {message}"), file=sys.stderr)
+    warn_each(dict.fromkeys(each.message for each in checked.invalid))
     has_more = checked.manifests.objects or checked.causes or checked.skipped
     if (
         checked.invalid
@@ -289,11 +284,11 @@ def run(options: argparse.Namespace) -> int:
             warn(_TEST_READS_ALL)
     if checked.invalid:
         return 2
-    if checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes):
-        return 1
-    if checked.result.interrupted:
-        return 130
-    return 3 if checked.is_undecided else 0
+    return exit_code(
+        violated=checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes),
+        interrupted=checked.result.interrupted,
+        undecided=checked.is_undecided,
+    )
 
 
 def _write_summary(path: Path | None, text: str) -> None:
@@ -304,18 +299,12 @@ def _write_summary(path: Path | None, text: str) -> None:
         raise BadInput(f"--summary {path}: cannot be written: {error.strerror}") from None
 
 
-def _default_jobs() -> int:
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return min(cores or 1, MAX_DEFAULT_JOBS)
-
-
 def _apply_acceptances(
     checked: CheckResult, flags: Sequence[str], configured: Sequence[Acceptance]
 ) -> CheckResult:
     """Apply all acceptances. Warn of unknown ids, and print what each ``--accept`` matched."""
     written = (*configured, *annotated_acceptances(checked.manifests))
-    for message in dict.fromkeys(describe_unknown_ids(written, checked.causes)):
-        warn(message)
+    warn_each(dict.fromkeys(describe_unknown_ids(written, checked.causes)))
     if len(checked.environments) > 1 or checked.change:  # each has applied its own annotations
         written = tuple(configured)
     for text in flags:

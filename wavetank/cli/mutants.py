@@ -12,6 +12,7 @@ from attrs import asdict
 from rich.table import Table
 
 from wavetank.cli.command_parser import add_command
+from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import (
     add_format_option,
     add_renamed_option,
@@ -28,6 +29,7 @@ from wavetank.cli.terminal import (
     status_line,
 )
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_by
 from wavetank.invariants.plurals import format_count
 
 EPILOG = """\
@@ -186,9 +188,11 @@ def run(options: argparse.Namespace) -> int:
             f"{detected} of {format_count(len(loadable), 'mutant')} detected, seed {options.seed}; "
             f"{len(tested) - len(loadable)} more could not be imported"
         )
-    if interrupted:
-        return 130
-    return 0 if detected >= REQUIRED_KILL_RATE * len(loadable) else 3
+    return exit_code(
+        violated=False,
+        interrupted=interrupted,
+        undecided=detected < REQUIRED_KILL_RATE * len(loadable),
+    )
 
 
 def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
@@ -204,9 +208,7 @@ def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:
         column.justify = "right"
-    by_file: dict[str, list[Any]] = {}
-    for each in tested:
-        by_file.setdefault(each.mutation.file, []).append(each)
+    by_file = group_by(tested, lambda each: each.mutation.file)
     for file, group in by_file.items():
         table.add_row(file.removeprefix("model/"), *_count_mutants(group, judges))
     areas = dict.fromkeys(file.split("/")[1] for file in by_file if file.count("/") > 1)

@@ -13,6 +13,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
+from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import (
     add_extension_option,
     add_hidden_option_alias,
@@ -22,9 +23,9 @@ from wavetank.cli.options import (
     parse_fault_kinds,
     trace_folder_of,
     warn,
+    warn_each,
 )
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.interrupts import defer_interrupts
@@ -53,8 +54,10 @@ interrupted.
 
 def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
+    parser = add_command(
+        commands,
         "serve",
+        run,
         description="Serve a simulated cluster over HTTP on 127.0.0.1, for kubectl and operators. "
         "Invariants are checked at every step.",
         usage="%(prog)s [PATH...] [options] [-- COMMAND...]",
@@ -176,7 +179,7 @@ def register_command(commands: Any) -> None:
     add_extension_option(parser)
     add_save_options(parser)
     add_namespace_option(parser)
-    parser.set_defaults(run=run, after_dashes=[])
+    parser.set_defaults(after_dashes=[])
 
 
 def run(options: argparse.Namespace) -> int:
@@ -194,7 +197,6 @@ def run(options: argparse.Namespace) -> int:
 
     if not 0 <= options.port < 65536:
         raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
-    load_extensions(options.extensions)
     folder = trace_folder_of(options)
 
     def tell(broken: Any) -> None:
@@ -266,8 +268,7 @@ def run(options: argparse.Namespace) -> int:
             if session is None
             else tuple(divergences_by_client(session.requests, cluster.requests))
         )
-    for each in (*notices, *differences):
-        warn(each)
+    warn_each((*notices, *differences))
     is_untested = False
     if coverage is not None:
         warn(str(coverage))

@@ -18,13 +18,13 @@ from wavetank.cli.options import (
     restrictions_from_options,
     trace_folder_of,
     warn,
+    warn_each,
 )
-from wavetank.cli.streams import escape_control_sequences
 from wavetank.cli.terminal import is_verbose, print_line, print_result
-from wavetank.core.extensions import load_extensions
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
@@ -118,7 +118,6 @@ def _parse_resources(text: str) -> tuple[str, ...]:
 
 def run(options: argparse.Namespace) -> int:
     """Validate all output paths, then write each trace; or print tables, or serve the page."""
-    load_extensions(options.extensions)
     wants_tables = options.get is not None or options.step is not None
     if wants_tables and (options.interactive or options.output or options.format != "html"):
         raise BadInput("--get and --step print tables; remove --interactive, --output and --format")
@@ -168,7 +167,7 @@ def _print_tables(options: argparse.Namespace) -> int:
         )
         if warning := drift_warning(trace, focus.timeline):
             warn(warning)
-    print(escape_control_sequences(text))  # print_result would wrap the rows
+    print(escape_output(text))  # print_result would wrap the rows
     return 0
 
 
@@ -210,7 +209,6 @@ def _has_initial_state_options(options: argparse.Namespace) -> bool:
 
 
 def _serve_viewer(options: argparse.Namespace) -> int:
-    from wavetank.core.support.interrupts import sigterm_as_interrupt
     from wavetank.report.viewer.server import ViewerServer
     from wavetank.report.viewer.session import InteractiveSession
 
@@ -223,10 +221,9 @@ def _serve_viewer(options: argparse.Namespace) -> int:
         ViewerServer(session, options.port) as server,
     ):
         try:
-            with sigterm_as_interrupt():
-                print_result(f"Serving {server.url} (Ctrl-C stops it)")
-                sys.stdout.flush()
-                server.serve_forever()
+            print_result(f"Serving {server.url} (Ctrl-C stops it)")
+            sys.stdout.flush()
+            server.serve_forever()
         except KeyboardInterrupt:
             print_line("Stopped.")
     return 0
@@ -294,6 +291,5 @@ def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
     found = load_manifest_model(paths)
-    for remark in (*found.made_up, *found.left_out):
-        warn(remark)
+    warn_each((*found.made_up, *found.left_out))
     return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config

@@ -12,15 +12,15 @@ import json
 import re
 import struct
 import zlib
+from abc import ABC, abstractmethod
 from base64 import b64encode
 from collections.abc import Callable
 from hashlib import sha1
-from importlib.util import find_spec
 from urllib.parse import parse_qsl
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
@@ -55,8 +55,7 @@ def upgrade_response(request: IncomingRequest) -> ServerResponse:
     if upgrade == "spdy/3.1":
         chosen = {"Upgrade": "SPDY/3.1", "X-Stream-Protocol-Version": _V4}
     elif upgrade == "websocket" and (_V4 in offered or _V5 in offered):
-        if find_spec("wsproto") is None:
-            raise BadInput("mock_exec needs wsproto, which is not installed: pip install wsproto")
+        require_package("mock_exec", "wsproto")
         key = (headers.get("sec-websocket-key", "") + _WEBSOCKET_GUID).encode()
         chosen = {
             "Upgrade": "websocket",
@@ -82,7 +81,7 @@ def open_exec_stream(
     stream.begin()
 
 
-class _ExecStream(ServerConnection):
+class _ExecStream(ServerConnection, ABC):
     """One command on an upgraded connection. Subclasses have the framing."""
 
     def __init__(
@@ -101,15 +100,17 @@ class _ExecStream(ServerConnection):
         self._channels = [ERROR, *(number for name, number in names.items() if name in on)]
         self._stdin, self._has_run = b"", False
 
+    @abstractmethod
     def begin(self) -> None:
         """Prepare to receive frames."""
-        raise NotImplementedError
 
+    @abstractmethod
     def _emit(self, channel: int, data: bytes) -> None:
-        raise NotImplementedError
+        """Send data on a channel."""
 
+    @abstractmethod
     def _say_goodbye(self) -> None:
-        raise NotImplementedError
+        """Tell the client that all output has been sent."""
 
     def _take_input(self, data: bytes = b"", *, is_last: bool = False) -> None:
         self._stdin += data

@@ -14,6 +14,7 @@ from typing import Any, Protocol
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.relations import group_pairs
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
@@ -23,6 +24,7 @@ from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.patch import MERGE_PATCH as MERGE_PATCH
 from wavetank.model.apiserver.patch import apply_merge_patch
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.spec_edits import (
@@ -31,8 +33,7 @@ from wavetank.programs.operators.spec_edits import (
     spec_edits,
     without_indexes,
 )
-from wavetank.programs.serve.discovery import served_kinds
-from wavetank.programs.serve.faults import MERGE_PATCH as MERGE_PATCH
+from wavetank.programs.serve.discovery import collection_path, served_kinds
 
 MAX_EDIT_SCENARIOS = 6
 """Number of edits that are tested first. The others are minor scenarios."""
@@ -137,8 +138,7 @@ def collection_path_of(obj: Any, config: KubeConfig) -> str:
     version = encode_object(obj)["apiVersion"]
     rows = [row for row in served_kinds(_crds_in_config(config)) if row.name == obj.kind]
     row = next((each for each in rows if each.api_version == version), rows[0])
-    scope = f"/namespaces/{obj.metadata.namespace or 'default'}" if row.namespaced else ""
-    return f"/{'apis' if '/' in row.api_version else 'api'}/{row.api_version}{scope}/{row.plural}"
+    return collection_path(row, obj.metadata.namespace or "default")
 
 
 @frozen
@@ -255,12 +255,12 @@ class GeneratedUser:
 
 
 def _child_deletions(children: Sequence[Any], config: KubeConfig) -> Operations:
-    by_kind: dict[str, list[UserOperation]] = {}
-    known = {row.name for row in served_kinds(_crds_in_config(config))}
-    for each in children:
-        if each.kind in known - _UNDELETED_CHILD_KINDS and not each.metadata.generate_name:
-            operation = evolve(_delete_operation(each, config), is_guess=True)
-            by_kind.setdefault(each.kind, []).append(operation)
+    deletable = {row.name for row in served_kinds(_crds_in_config(config))} - _UNDELETED_CHILD_KINDS
+    by_kind = group_pairs(
+        (each.kind, evolve(_delete_operation(each, config), is_guess=True))
+        for each in children
+        if each.kind in deletable and not each.metadata.generate_name
+    )
     return tuple(interleave(map(iter, by_kind.values())))
 
 

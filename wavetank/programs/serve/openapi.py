@@ -11,9 +11,11 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
+from wavetank.core.support.relations import reachable
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.programs.serve.discovery import collection_path
 from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
 
 _SCALAR_SCHEMAS: dict[str, dict[str, Any]] = {
@@ -72,11 +74,7 @@ def _field_schema(field: FieldSchema, ref_prefix: str) -> dict[str, Any]:
 def _collect_schemas(names: Iterable[str], ref_prefix: str) -> dict[str, dict[str, Any]]:
     """Return the schemas of the named structs and of all structs that they reference."""
     schemas: dict[str, dict[str, Any]] = {}
-    pending = list(names)
-    while pending:
-        name = pending.pop()
-        if _definition_name(name) in schemas:
-            continue
+    for name in reachable(names, _referenced_structs):
         fields = struct_fields(name)
         required = [key for key, field in fields.items() if field.required]
         schemas[_definition_name(name)] = {
@@ -84,9 +82,12 @@ def _collect_schemas(names: Iterable[str], ref_prefix: str) -> dict[str, dict[st
             "properties": {key: _field_schema(field, ref_prefix) for key, field in fields.items()},
             **({"required": required} if required else {}),
         }
-        types = (field.type.lstrip("[]{}") for field in fields.values())
-        pending.extend(each for each in types if "/" in each)
     return schemas
+
+
+def _referenced_structs(name: str) -> Iterable[str]:
+    types = (field.type.lstrip("[]{}") for field in struct_fields(name).values())
+    return (each for each in types if "/" in each)
 
 
 PATCH_MEDIA_TYPES = (
@@ -103,8 +104,7 @@ _WRITE_PARAMETERS = [
 
 def _openapi_paths(row: Kind) -> dict[str, Any]:
     """Return a kind's paths with their write parameters, which is all that clients look for."""
-    root = f"/apis/{row.api_version}" if row.group else f"/api/{row.version}"
-    scope = "/namespaces/{namespace}" if row.namespaced else ""
+    collection = collection_path(row, "{namespace}")
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
     responses = {"200": {"description": "OK"}}
     schema = {"$ref": f"#/components/schemas/{_definition_name(_schema_name(row))}"}
@@ -121,12 +121,12 @@ def _openapi_paths(row: Kind) -> dict[str, Any]:
 
     scope_parameters = ("namespace",) if row.namespaced else ()
     return {
-        f"{root}{scope}/{row.plural}": {
+        collection: {
             **parameters(*scope_parameters),
             "get": verb("list"),
             "post": verb("post", JSON_MEDIA_TYPE),
         },
-        f"{root}{scope}/{row.plural}/{{name}}": {
+        f"{collection}/{{name}}": {
             **parameters(*scope_parameters, "name"),
             "get": verb("get"),
             "put": verb("put", JSON_MEDIA_TYPE),
