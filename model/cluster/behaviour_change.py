@@ -10,14 +10,12 @@ from functools import partial
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_bytes
-from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.initial_state import present_behaviours
-from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.cluster.users import is_operation_named
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
@@ -82,21 +80,16 @@ def _set_behaviour(plane: ControlPlane, action: SetBehaviour) -> Transition[Cont
     behaviours = present_behaviours(plane)
     behaviours = behaviours.set(action.image, _changed(behaviours[action.image], action))
     for node, machine in plane.machines.items():
-        kubelet, changed = plane.processes[kubelet_process_name(node)], []
+        machines = plane.machines.set(node, evolve(machine, behaviours=behaviours))
+        plane = evolve(plane, machines=machines)
         for sandbox in machine.pods.values():
             pod = plane.stored_object(Pod.kind, sandbox.key)
             if pod is None or pod.metadata.uid != sandbox.uid:
                 continue
-            now = plane.now(kubelet)
+            now = plane.node_time(node)
             runs = tuple(_changed_run(pod, sandbox, run, action, now) for run in sandbox.containers)
             if runs != sandbox.containers:
-                changed.append(evolve(sandbox, containers=runs))
-        pods = machine.pods.update({each.uid: each for each in changed})
-        machines = plane.machines.set(node, evolve(machine, pods=pods, behaviours=behaviours))
-        plane = evolve(plane, machines=machines)
-        if kubelet.up and changed:
-            queue = enqueue(kubelet.queue, tuple(each.key for each in changed))
-            plane = with_process(plane, evolve(kubelet, queue=queue))
+                plane = with_sandbox(plane, node, evolve(sandbox, containers=runs))
     return Transition(evolve(plane, user_operations_left=plane.user_operations_left - 1))
 
 

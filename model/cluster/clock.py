@@ -28,7 +28,6 @@ from wavetank.model.controllers.pod_gc import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container_timeline import next_container_exit_time
 from wavetank.model.values import frozen
 
@@ -95,7 +94,7 @@ def _container_exit_delays(plane: ControlPlane) -> Iterator[int]:
     for node, machine in plane.machines.items():
         when = next_container_exit_time(machine)
         if when is not None:
-            yield when - plane.now(plane.processes[kubelet_process_name(node)])
+            yield when - plane.node_time(node)
 
 
 def advance_clock(

@@ -252,6 +252,10 @@ class ControlPlane(ClusterQueries):
         """Return the time on the process's own clock, in seconds."""
         return self.clock + process.skew
 
+    def node_time(self, node: NodeName) -> int:
+        """Return the time on a node's clock, which is that of its kubelet."""
+        return self.now(self.processes[kubelet_process_name(node)])
+
     def object(self, kind: AnyKind, key: str) -> Any:
         """Return the object with exactly this key (``default/web``), or None; see :meth:`get`."""
         found = self.store.get((_STORAGE_PREFIXES.get(kind) or self._custom_prefix(kind)) + key)
@@ -305,7 +309,7 @@ class ControlPlane(ClusterQueries):
         sandbox = None if machine is None else machine.pods.get(uid)
         if sandbox is None:
             return False
-        return is_serving(sandbox, self.now(self.processes[kubelet_process_name(node)]))
+        return is_serving(sandbox, self.node_time(node))
 
     def _failing_requests(self, *arguments: Any) -> tuple[FailingRequest, ...]:
         return find_failing_requests(self, *arguments)

@@ -13,18 +13,17 @@ from typing import Any
 
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cluster import KUBECTL, ClusterTransition, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.probe_needs import waits_for_service
+from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container import ContainerRun, container_type_of, mark_exited
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
@@ -206,13 +205,7 @@ def _make_sandbox_step(
 
     def step(plane: ControlPlane, action: OfPod) -> ClusterTransition:
         node, sandbox = next(_matching_sandboxes(plane, action.pod, predicate))
-        process = plane.processes[kubelet_process_name(node)]
-        machine = plane.machines[node].with_pod(change(sandbox, plane.now(process)))
-        plane = evolve(plane, machines=plane.machines.set(node, machine))
-        if not process.up:
-            return Transition(plane)
-        process = evolve(process, queue=enqueue(process.queue, (sandbox.key,)))
-        return Transition(evolve(plane, processes=plane.processes.set(process.name, process)))
+        return Transition(with_sandbox(plane, node, change(sandbox, plane.node_time(node))))
 
     return step
 

@@ -78,7 +78,7 @@ def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
         return RequestOutcome(LOST, reason, address=backend.address)
     node, sandbox = found
     pod_fields = (sandbox.key, sandbox.uid, node, backend.address)
-    now = plane.now(plane.processes[kubelet_process_name(node)])
+    now = plane.node_time(node)
     if accepts_connection(sandbox, backend.port, now, port_owners(plane, sandbox, backend.port)):
         return RequestOutcome(ANSWERED, "", *pod_fields)
     reason = "has stopped" if sandbox.state == "stopped" else "does not listen on the target port"

@@ -15,7 +15,6 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.network_policy import NetworkPolicy
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
 from wavetank.model.client.index import InformerCache
 from wavetank.model.cluster.delivery import (
@@ -38,12 +37,12 @@ from wavetank.model.cluster.request_targets import (
     resolve_needs,
     resolve_target,
 )
+from wavetank.model.controllers.endpoint_slices import service_selects_pod
 from wavetank.model.controllers.topology_hints import has_automatic_hints
 from wavetank.model.evolve import evolve
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.durations import workload_keys
 from wavetank.model.kubelet.hooks import pre_stop_seconds
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.container_timeline import schedule_graceful_stop
@@ -192,7 +191,7 @@ class _Search:
         if outcome.is_denied:
             return DENIED, f"is isolated: {outcome.why}"
         if outcome.uid:
-            sandbox = plane.machines[outcome.node].pods[outcome.uid]
+            sandbox = self._sandbox_of(outcome)
             runs = [run for run in sandbox.containers if run.stage == "main"]
             if sandbox.state == "stopped" or all(run.state == "ended" for run in runs):
                 return POD_STOPPED, "has stopped"
@@ -200,7 +199,7 @@ class _Search:
                 runs = [run for run in sandbox.containers if run.name in owners]
                 if all(run.state == "ended" for run in runs):
                     return _exited(sandbox, owners[0], f"serves port {outcome.port} from")
-            now = self._now_on(outcome.node)
+            now = plane.node_time(outcome.node)
             opens = [run.answers[0] - now for run in runs if run.answers and run.answers[0] > now]
             port = f" on port {outcome.port}" if outcome.port else ""
             wait = f" for another {min(opens)} s" if opens else ""
@@ -217,7 +216,7 @@ class _Search:
             return ""
         own = workload_keys(pod)[-1]
         for other in self._plane.objects(Pod, pod.metadata.namespace):
-            is_selected = matches(LabelSelector(selecting.spec.selector), other.metadata.labels)
+            is_selected = service_selects_pod(selecting, other)
             intended = workload_keys(other)[-1]
             if is_selected and intended != own and containers_declaring(other, port):
                 return (
@@ -236,20 +235,19 @@ class _Search:
             for target in targets
             if target.kind == CONTAINER and (service == reached or self._selects(service, outcome))
         }
-        sandbox = self._plane.machines[outcome.node].pods[outcome.uid]
+        sandbox = self._sandbox_of(outcome)
         for run in (each for each in sandbox.containers if each.name in needed):
             if run.state == "ended":
                 return _exited(sandbox, run.name, "needs")
-            is_silent = run.behaviour and not is_responsive(run, self._now_on(outcome.node))
+            is_silent = run.behaviour and not is_responsive(
+                run, self._plane.node_time(outcome.node)
+            )
             if run.state != "running" or is_silent:
                 return NOT_LISTENING, f"needs container {run.name}, and that does not listen"
         return None
 
     def _sandbox_of(self, outcome: RequestOutcome) -> Sandbox:
         return self._plane.machines[outcome.node].pods[outcome.uid]
-
-    def _now_on(self, node: NodeName) -> int:
-        return self._plane.now(self._plane.processes[kubelet_process_name(node)])
 
     def _seconds_until_cut(self, outcome: RequestOutcome) -> int | None:
         """Return when a terminating pod exits, if a connection opened now would still be open."""
@@ -258,14 +256,14 @@ class _Search:
             return None
         grace = pod.metadata.deletion_grace_period_seconds or 0
         began = pod.metadata.deletion_timestamp - grace
-        sandbox, exits = self._plane.machines[outcome.node].pods[outcome.uid], []
+        sandbox, exits = self._sandbox_of(outcome), []
         runs = [run for run in sandbox.containers if run.stage == "main"]
         owners = port_owners(self._plane, sandbox, outcome.port)
         for run in [run for run in runs if run.name in owners] or runs:
             if run.state == "running":
                 hook = pre_stop_seconds(container_named(pod, run.name), run)
                 exits.append(schedule_graceful_stop(run, hook, grace, began).ends_at or 0)
-        seconds = max(max(exits, default=0) - self._now_on(outcome.node), 0)
+        seconds = max(max(exits, default=0) - self._plane.node_time(outcome.node), 0)
         return seconds if seconds < self._connection_seconds else None
 
     def _pod_of(self, outcome: RequestOutcome) -> Pod | None:
@@ -289,10 +287,7 @@ class _Search:
 
     def _selects(self, key: ObjectKey, outcome: RequestOutcome) -> bool:
         service, pod = self._plane.object(Service, key), self._pod_of(outcome)
-        if service is None or pod is None or service.metadata.namespace != pod.metadata.namespace:
-            return False
-        selector = service.spec.selector
-        return bool(selector) and matches(LabelSelector(selector), pod.metadata.labels)
+        return service is not None and pod is not None and service_selects_pod(service, pod)
 
     def _try_calls(self, service: ObjectKey, outcome: RequestOutcome) -> Iterator[FailingRequest]:
         pod, name = self._pod_of(outcome), f"call from {service}"

@@ -20,7 +20,7 @@ from wavetank.model.cluster.cluster import (
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
 from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST
-from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers
+from wavetank.model.cluster.processes import deliver_api_response, fire_due_timers, with_process
 from wavetank.model.cluster.programs import OfProgram, describe_request
 from wavetank.model.cluster.request_handling import (
     abandon_request,
@@ -218,9 +218,7 @@ def _heal_node_partition(plane: ControlPlane, action: HealNode) -> ClusterTransi
 def _skew_clock(plane: ControlPlane, action: SkewClock) -> ClusterTransition:
     process = plane.processes[action.process]
     process = evolve(process, skew=process.skew + action.seconds)
-    return Transition(
-        fire_due_timers(evolve(plane, processes=plane.processes.set(process.name, process)))
-    )
+    return Transition(fire_due_timers(with_process(plane, process)))
 
 
 def power_off_node(

@@ -30,13 +30,13 @@ def deliver_watch_event(
     plane: ControlPlane, controller: Controller, stream: str
 ) -> Transition[ControlPlane]:
     """Deliver the stream's next event from the API server to the process."""
-    watching = plane.informers[stream]
+    cache = plane.informers[stream][controller.name].objects
     change = plane.next_change(controller.name, stream)
     assert change is not None
-    objects, event = _apply_event_to_cache(watching[controller.name].objects, stream, change)
-    received = Informer(objects, change.resource_version)
-    informers = plane.informers.set(stream, watching.set(controller.name, received))
-    plane = evolve(plane, informers=informers)
+    objects, event = _apply_event_to_cache(cache, stream, change)
+    plane = _with_informer(
+        plane, controller.name, stream, Informer(objects, change.resource_version)
+    )
     return _dispatch_to_handlers(plane, controller, stream, () if event is None else (event,))
 
 
@@ -91,8 +91,7 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
     cache = plane.cache_for(controller.name)
     if cache is None:
         return Transition(plane)
-    watching = plane.informers[stream]
-    before = watching[controller.name].objects
+    before = plane.informers[stream][controller.name].objects
     current = _build_shared_cache(cache.list(stream))
     events = [
         WatchEvent(
@@ -113,11 +112,8 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
             events.append(
                 WatchEvent(event_type, kind, name, cached.obj, previous, cached.resource_version)
             )
-    listed = Informer(current, cache.revision)
-    informers = plane.informers.set(stream, watching.set(controller.name, listed))
-    return _dispatch_to_handlers(
-        evolve(plane, informers=informers), controller, stream, tuple(events)
-    )
+    plane = _with_informer(plane, controller.name, stream, Informer(current, cache.revision))
+    return _dispatch_to_handlers(plane, controller, stream, tuple(events))
 
 
 def add_synced_informer(plane: ControlPlane, process: ProcessName, stream: str) -> ControlPlane:
@@ -136,7 +132,13 @@ def disconnect_informer(
     plane: ControlPlane, process: ProcessName, stream: str, *, forget: bool
 ) -> ControlPlane:
     """Close an informer's watch. With ``forget``, also discard its cache."""
-    by_process = plane.informers[stream]
-    before = Informer() if forget else by_process[process]
+    before = Informer() if forget else plane.informers[stream][process]
     closed = Informer(before.objects, before.position, connected=False)
-    return evolve(plane, informers=plane.informers.set(stream, by_process.set(process, closed)))
+    return _with_informer(plane, process, stream, closed)
+
+
+def _with_informer(
+    plane: ControlPlane, process: ProcessName, stream: str, informer: Informer
+) -> ControlPlane:
+    watching = plane.informers[stream].set(process, informer)
+    return evolve(plane, informers=plane.informers.set(stream, watching))

@@ -13,17 +13,15 @@ from functools import partial
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.failures import power_off_node
-from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Observation, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.oom_killer import (
     MemoryUse,
     can_exhaust,
@@ -74,16 +72,12 @@ class MemoryExhausted(Observation):
         return f"node {self.node} runs out of memory, and {effect}"
 
 
-def _node_time(plane: ControlPlane, node: NodeName) -> int:
-    return plane.now(plane.processes[kubelet_process_name(node)])
-
-
 def _uses_on(plane: ControlPlane, node: NodeName) -> Iterator[MemoryUse]:
     machine = plane.machines[node]
     for sandbox in machine.pods.values():
         pod = find_static_pod(machine, sandbox.key) or plane.object(Pod, sandbox.key)
         if pod is not None and pod.metadata.uid == sandbox.uid:
-            yield from memory_uses(pod, sandbox, _node_time(plane, node))
+            yield from memory_uses(pod, sandbox, plane.node_time(node))
 
 
 def _growing_container(plane: ControlPlane, key: str) -> tuple[MemoryUse, list[MemoryUse]] | str:
@@ -106,7 +100,7 @@ def why_not_exhaust(plane: ControlPlane, action: ExhaustMemory) -> str | None:
 
 def _kill(plane: ControlPlane, victim: MemoryUse) -> ControlPlane:
     machine = plane.machines[victim.pod.spec.node_name]
-    sandbox, now = machine.pods[victim.pod.metadata.uid], _node_time(plane, machine.name)
+    sandbox, now = machine.pods[victim.pod.metadata.uid], plane.node_time(machine.name)
     containers = tuple(
         mark_exited(run, SIGKILL_EXIT_CODE, now, OOM_KILLED)
         if run.name == victim.container.name
@@ -116,11 +110,7 @@ def _kill(plane: ControlPlane, victim: MemoryUse) -> ControlPlane:
     sandbox = with_containers(sandbox, containers, now)
     if sandbox.state == "stopping" and not any(run.state == "running" for run in containers):
         sandbox = evolve(sandbox, state="stopped")
-    plane = evolve(plane, machines=plane.machines.set(machine.name, machine.with_pod(sandbox)))
-    kubelet = plane.processes[kubelet_process_name(machine.name)]
-    if not kubelet.up:
-        return plane
-    return with_process(plane, evolve(kubelet, queue=enqueue(kubelet.queue, (sandbox.key,))))
+    return with_sandbox(plane, machine.name, sandbox)
 
 
 def _exhaust(

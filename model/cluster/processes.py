@@ -28,6 +28,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container_timeline import exit_due_containers, next_container_exit_time
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.semantic_types import NodeName, ProcessName
 
 Observations = tuple[Observation, ...]
 
@@ -83,10 +85,17 @@ def deliver_or_queue_response(
     """
     if answered:
         return deliver_api_response(plane, controller, number, response, seen)
-    process = plane.processes[controller.name]
-    return Transition(
-        with_process(plane, with_program_fields(process, number, sent=True, answer=response)), seen
-    )
+    return Transition(queue_response(plane, controller.name, number, response), seen)
+
+
+def queue_response(
+    plane: ControlPlane, process: ProcessName, number: int, response: Response
+) -> ControlPlane:
+    """Put a response in flight to its program, or drop it if the program crashed or gave up."""
+    current = plane.processes[process]
+    if number not in current.running:
+        return plane
+    return with_process(plane, with_program_fields(current, number, sent=True, answer=response))
 
 
 def deliver_api_response(
@@ -161,6 +170,15 @@ def _exit_due_containers(plane: ControlPlane) -> ControlPlane:
 def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
     """Return the control plane with one process replaced."""
     return evolve(plane, processes=plane.processes.set(process.name, process))
+
+
+def with_sandbox(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> ControlPlane:
+    """Replace a sandbox on a node, and queue its pod at the kubelet if that is up."""
+    plane = evolve(plane, machines=plane.machines.set(node, plane.machines[node].with_pod(sandbox)))
+    kubelet = plane.processes[kubelet_process_name(node)]
+    if not kubelet.up:
+        return plane
+    return with_process(plane, evolve(kubelet, queue=enqueue(kubelet.queue, (sandbox.key,))))
 
 
 def _apply_process_step(

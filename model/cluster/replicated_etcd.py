@@ -21,7 +21,7 @@ from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane, InFlightTxn
 from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX
-from wavetank.model.cluster.processes import Observations, with_process
+from wavetank.model.cluster.processes import Observations, queue_response, with_process
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.requests import Range, RangeReply, Refused, Reply, Txn, prefix_range
@@ -86,7 +86,7 @@ def send_etcd_request(
     if isinstance(running, FinishedProgram):
         done = evolve(server, handling=server.handling.discard(handler_key))
         return Transition(
-            _queue_response(plane.with_api_server(done), process, number, running.result)
+            queue_response(plane.with_api_server(done), process, number, running.result)
         )
     program = plane.processes[process].running.get(number)
     request = server.handling[handler_key].request if program is None else program.request
@@ -107,16 +107,6 @@ def send_etcd_request(
     return apply_etcd_transition(
         plane, replicated_etcd_of(plane).call(server.name, call, etcd_request, server.member)
     )
-
-
-def _queue_response(
-    plane: ControlPlane, process: ProcessName, number: int, response: Response
-) -> ControlPlane:
-    """Put a response in flight to its program, or drop it if the program crashed or gave up."""
-    current = plane.processes[process]
-    if number not in current.running:
-        return plane
-    return with_process(plane, with_program_fields(current, number, sent=True, answer=response))
 
 
 def apply_etcd_transition(plane: ControlPlane, moved: Transition[EtcdState]) -> ClusterTransition:
@@ -245,14 +235,14 @@ def time_out_handler(
     server = plane.server_of(process)
     server = evolve(server, handling=server.handling.discard((process, number)))
     return cancel_unawaited_calls(
-        _queue_response(plane.with_api_server(server), process, number, response), ()
+        queue_response(plane.with_api_server(server), process, number, response), ()
     )
 
 
 def _time_out_pending_requests(plane: ControlPlane, server: ApiServer) -> ControlPlane:
     """Time out all pending requests of an API server that has lost its etcd member."""
     for process, number in server.handling:
-        plane = _queue_response(plane, process, number, ETCD_TIMEOUT_RESPONSE)
+        plane = queue_response(plane, process, number, ETCD_TIMEOUT_RESPONSE)
     return plane.with_api_server(evolve(server, handling=type(server.handling)()))
 
 

@@ -11,13 +11,11 @@ from collections.abc import Iterator
 
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.load import cpu_shortages, response_delay, server_of
 from wavetank.model.cluster.probe_needs import UnmetNeeds, unmet_needs
-from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.behaviour import Behaviour
@@ -30,14 +28,7 @@ from wavetank.model.semantic_types import Moment, NodeName
 def update_responses(plane: ControlPlane) -> ControlPlane:
     """Apply the pending changes, and queue their pods. Call this before time passes."""
     for node, sandbox in list(_pending_changes(plane)):
-        machines = plane.machines.set(node, plane.machines[node].with_pod(sandbox))
-        plane, kubelet = (
-            evolve(plane, machines=machines),
-            plane.processes[kubelet_process_name(node)],
-        )
-        if kubelet.up:
-            queue = enqueue(kubelet.queue, (sandbox.key,))
-            plane = with_process(plane, evolve(kubelet, queue=queue))
+        plane = with_sandbox(plane, node, sandbox)
     return plane
 
 
@@ -46,7 +37,7 @@ def response_change_delays(plane: ControlPlane) -> Iterator[int]:
     if any(_pending_changes(plane)):
         yield 1
     for node, machine in plane.machines.items():
-        now = plane.now(plane.processes[kubelet_process_name(node)])
+        now = plane.node_time(node)
         runs = (run for sandbox in machine.pods.values() for run in sandbox.containers)
         yield from (moment - now for run in runs for moment in run.answers)
 
@@ -54,7 +45,7 @@ def response_change_delays(plane: ControlPlane) -> Iterator[int]:
 def _pending_changes(plane: ControlPlane) -> Iterator[tuple[NodeName, Sandbox]]:
     shortages = cpu_shortages(plane) if plane.clock >= plane.config.bootstrap_until else {}
     for node, machine in plane.machines.items():
-        now = plane.now(plane.processes[kubelet_process_name(node)])
+        now = plane.node_time(node)
         for uid, sandbox in machine.pods.items():
             pod = plane.object(Pod.kind, sandbox.key)
             if pod is None or pod.metadata.uid != uid or sandbox.state == "stopped":

@@ -12,11 +12,11 @@ from collections.abc import Generator, Iterator
 from functools import lru_cache
 
 from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache, start_api_server
-from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.choices import server_choices
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.informers import disconnect_informer
+from wavetank.model.cluster.processes import queue_response
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
@@ -181,15 +181,9 @@ def _crash_api_server(
     dropped_handlers, server = before.handling, ApiServer(action.server, member=before.member)
     for name in processes_connected_to(plane, action.server):
         plane = _close_watches(registry, plane, name)
-    processes = plane.processes
     for name, number in dropped_handlers:
-        if number not in processes[name].running:
-            continue  # the program has ended, so no response is needed
-        notified = with_program_fields(
-            processes[name], number, sent=True, answer=SERVER_DOWN_RESPONSE
-        )
-        processes = processes.set(name, notified)
-    plane = evolve(plane.with_api_server(server), processes=processes)
+        plane = queue_response(plane, name, number, SERVER_DOWN_RESPONSE)
+    plane = plane.with_api_server(server)
     if plane.etcd is None:
         return Transition(plane)
     from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID, cancel_unawaited_calls
@@ -233,11 +227,7 @@ def _switch_api_server(
     for name, number in plane.server_of(action.process).handling:
         if name == action.process:
             plane = with_request_handler(plane, name, number, None)
-            if number in plane.processes[name].running:
-                failed = with_program_fields(
-                    plane.processes[name], number, sent=True, answer=SERVER_DOWN_RESPONSE
-                )
-                plane = evolve(plane, processes=plane.processes.set(name, failed))
+            plane = queue_response(plane, name, number, SERVER_DOWN_RESPONSE)
     connections = plane.connections.set(action.process, action.server)
     return Transition(evolve(plane, connections=connections))
 
